@@ -57,7 +57,7 @@ class Store:
         self.put('a repeated `status`', 'KB', status.received / 1000)
         self.put('a repeated `status`', 'requests', status.requests)
         self.put('a repeated `status`, processor time', 's', seconds)
-        self.put('a repeated `kv list`', 'KB', self.repeated('agent1', 'kv', 'list', 'secret/1')[0].received / 1000)
+        self.put('a repeated listing', 'KB', self.repeated('agent1', 'kv', 'get', 'secret/1/')[0].received / 1000)
         backup, _ = self.repeated('maintainer', 'constellation', 'backup', f'{self.home}/backups')
         newest = max((path for path in Path(self.home, 'backups').iterdir() if path.is_dir()), key=os.path.getmtime)
         self.put('a backup, for each byte that it writes', 'bytes received',
@@ -119,7 +119,7 @@ def measure(b: Any) -> Row:
     creation's fraction is its share of the vaults' status and import offers, which an agent fetches once a second.
     Processor time includes the vaults'."""
     row = Row('counts', 'Requests, received bytes and syncs, on the reference deployment',
-              ['pleiad status', 'pleiad kv list', 'pleiad constellation backup', 'pleiad repair --all'],
+              ['pleiad status', 'pleiad kv get', 'pleiad constellation backup', 'pleiad repair --all'],
               'ten times the items take at most 11 times the requests, and 12 times the processor time')
     sizes = [(QUICK_ITEMS, 'pleiad')] if b.quick else [(ITEMS // 10, f'{ITEMS // 10:,} items'), (ITEMS, 'pleiad')]
     for items, column in sizes:

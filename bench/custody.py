@@ -21,7 +21,7 @@ def write_policy(w: Any, home: str) -> str:
     """The default policy, with the vaults' own build as an approved target."""
     key = ['--key', f'{home}/first.key', '--dir', home]
     w.run(['pleiad', 'key', 'create', '--type', 'ed25519', '--name', 'first', '--descriptor', key[1], '--dir', home])
-    policy = json.loads(w.run(['pleiad', 'policy', 'show', '--json', *key]))[0]['policy']
+    policy = json.loads(w.run(['pleiad', 'policy', 'render', '--json', *key]))[0]['policy']
     with open(f'{home}/vaults.profile') as f:
         policy['vault_profiles'] = {'same': json.load(f)}
     with open(f'{home}/policy.json', 'w') as f:

@@ -404,22 +404,11 @@ def p10(b):
 
 
 def p11(b):
-    """Pleiad uses no tables indexed by secrets, which libgfshare does. `pleiad share split` syncs each file, and the
-    peers do not."""
-    row = Row('shamir', "Shamir's secret sharing", [
-        'bench_shamir', 'pleiad share split -k 3 -n 5', 'ssss-split -x -t 3 -n 5 -s 256', 'gfsplit -n 3 -m 5'])
+    """Pleiad uses no tables indexed by secrets, which libgfshare does."""
+    row = Row('shamir', "Shamir's secret sharing", ['bench_shamir'])
     if not b.quick:
         tell('  bench_shamir')
         row.put_lines(b.w.run(['bench_shamir'], cpu=b.cpu(SERVER_CPU)))
-    with open(b.w.path('secret'), 'wb') as f:
-        f.write(bytes(range(32)))
-    peers = {} if b.quick else {'ssss': 'printf %064x 1 | ssss-split -Q -x -t 3 -n 5 -s 256',
-                                'libgfshare': 'mkdir out && gfsplit -n 3 -m 5 secret out/s'}
-    commands = {'pleiad': 'pleiad share split -k 3 -n 5 --out-dir out < secret > /dev/null', **peers}
-
-    def whole(command):
-        return b.timed(['sh', '-c', f'cd {b.w.dir}; {command}; s=$?; rm -rf out; exit $s'])
-    b.turns(row, 'a process splits 32 bytes, 3 of 5', 'ms', {n: (lambda c=c: whole(c)) for n, c in commands.items()})
     return row
 
 

@@ -171,7 +171,7 @@ static int request(struct tool *t)
     return like ? renew(t, &o) : ask(t, &o);
 }
 
-/* ---- nonce ---- */
+/* ---- reading a request ---- */
 
 static pl_err read_one(struct pl_approval **out, const char *path)
 {
@@ -224,19 +224,6 @@ static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
         PL_TRY(tool_approval_summarise(stderr, &spec));
     providers_show(stderr, t, a);
     return details ? tool_approval_show_policy(stderr, a) : PL_OK;
-}
-
-/* The first step of an approval by sign-in: whoever reads on from here knows what it is for. */
-static int nonce(struct tool *t)
-{
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    pl_err e = read_one(&a, t->args[0]);
-    if (e == PL_OK)
-        e = check_and_show(a, t);
-    if (e != PL_OK)
-        return tool_fail(t, t->args[0], e);
-    printf(t->json ? "{\"nonce\":\"%s\"}\n" : "%s\n", pl_approval_about(a)->nonce);
-    return TOOL_DONE;
 }
 
 /* ---- sign ---- */
@@ -347,7 +334,7 @@ static int sign(struct tool *t)
     return tool_deliver(t, pl_approval_bytes(a).p);
 }
 
-/* ---- verify, list ---- */
+/* ---- show ---- */
 
 /* Whether it has signatures, but too few. If they cannot be counted, a person is told so, whereas
  * scripts get the released word. */
@@ -377,38 +364,26 @@ static pl_err print_one(const struct tool *t, struct pl_approval *a, const char 
     return tool_json(t, pl_wr_span(&w));
 }
 
-static int show(struct tool *t)
+/* Fails unless the request is consistent and has not expired, and each approval in it is valid. */
+static int show_file(struct tool *t, const char *path)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    tool_approval_choose_details(t);
-    if (tool_is_folder(t->args[0]))
-        return tool_show_folder(t, t->args[0]);
-    pl_err e = read_one(&a, t->args[0]);
+    pl_err e = read_one(&a, path);
     if (e == PL_OK)
         e = check_names(t, a);
     if (e == PL_OK)
-        e = print_one(t, a, t->args[0]);
+        e = print_one(t, a, path);
     if (e == PL_OK && !t->json) {
+        if (tool_flag(t, "details"))
+            printf("nonce      %s\n", pl_approval_about(a)->nonce);
         providers_show(stdout, t, a);
         e = tool_approval_shows_details(stdout) ? tool_approval_show_policy(stdout, a) : PL_OK;
     }
-    return e == PL_OK ? TOOL_DONE : tool_use_fail(t, t->args[0], e);
-}
-
-/* Fails for what does not fit together, an approval that proves nothing, an end that has come. */
-static int verify(struct tool *t)
-{
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    pl_err e = read_one(&a, t->args[0]);
-    if (e == PL_OK)
-        e = check_names(t, a);
-    if (e == PL_OK)
-        e = print_one(t, a, t->args[0]);
     for (size_t i = 0; e == PL_OK && i < pl_approval_about(a)->signatures; i++)
         e = pl_approval_signature_at(a, i)->error;
     if (e == PL_OK)
         e = pl_approval_current(a);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, t->args[0], e);
+    return e == PL_OK ? TOOL_DONE : tool_use_fail(t, path, e);
 }
 
 struct listing {
@@ -460,12 +435,10 @@ static pl_err print_list(const struct tool *t, struct listing *l)
     return tool_json(t, pl_wr_span(&l->w));
 }
 
-static int list(struct tool *t)
+static int list(struct tool *t, const char *dir, bool with_paths)
 {
     static const char *const heads[] = {"FILE", "OPERATION", "KEY", "APPROVALS", "STATE", "UNTIL"};
     struct dirent **found = NULL;
-    const char *waiting = t->n_args ? NULL : tool_agent_waiting();
-    const char *dir = t->n_args ? t->args[0] : waiting ? waiting : ".";
     int n = scandir(dir, &found, NULL, alphasort);
     pl_err e = n < 0 ? PL_FAIL(FILE_MISSING) : PL_OK;
     struct listing l = {.table = tool_table(6, heads), .w = pl_wr_heap(64 << 20)};
@@ -475,7 +448,7 @@ static int list(struct tool *t)
         char path[PATH_MAX];
         int len = snprintf(path, sizeof(path), "%s/%s", dir, found[i]->d_name);
         if (e == PL_OK && i < LIST_FILES && len > 0 && (size_t)len < sizeof(path))
-            e = list_one(t, &l, path, waiting ? path : found[i]->d_name);
+            e = list_one(t, &l, path, with_paths ? path : found[i]->d_name);
         free(found[i]);
     }
     free(found);
@@ -486,6 +459,20 @@ static int list(struct tool *t)
     pl_wr_free(&l.w);
     tool_names_close(&l.names);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, dir, e);
+}
+
+static int show(struct tool *t)
+{
+    const char *waiting = t->n_args ? NULL : tool_agent_waiting();
+    const char *path = t->n_args ? t->args[0] : ".";
+    tool_approval_choose_details(t);
+    if (waiting)
+        return list(t, waiting, true);
+    if (!tool_is_folder(path))
+        return show_file(t, path);
+    const int summarised = t->json ? TOOL_DONE : tool_summarise_folder(t, path);
+    const int listed = list(t, path, false);
+    return summarised == TOOL_DONE ? listed : summarised;
 }
 
 /* ---- export ---- */
@@ -627,7 +614,7 @@ static const struct tool_opt sign_opts[] = {
     {.name = "token",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "approve with an ID token issued for the nonce from `pleiad approval nonce`"},
+     .help = "approve with an ID token issued for the nonce that `approval show --details` prints"},
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "sign although that could lose pins, expose a secret or end a restriction"},
@@ -640,7 +627,6 @@ static const struct tool_opt sign_opts[] = {
 };
 
 static const struct tool_opt show_opts[] = {TOOL_DETAILS_OPT, TOOL_HOME_OPT, {0}};
-static const struct tool_opt verify_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt export_opts[] = {
     TOOL_ANCHOR_OPT,
     {.name = "vault",
@@ -672,13 +658,6 @@ const struct tool_cmd tool_approval[] = {
      .opts = request_opts,
      .example = "pleiad approval request --op export --key backup.key --out ask.json",
      .run = request},
-    {.verb = "nonce",
-     .summary = "show a request, and print the nonce for approving it at your identity provider",
-     .args = "FILE",
-     .min_args = 1,
-     .max_args = 1,
-     .example = "pleiad approval nonce ask.json",
-     .run = nonce},
     {.verb = "sign",
      .summary = "show a request and approve it, offline",
      .args = "FILE|FOLDER",
@@ -688,28 +667,12 @@ const struct tool_cmd tool_approval[] = {
      .example = "pleiad approval sign ask.json --identity alice.pem --out approved.json",
      .run = sign},
     {.verb = "show",
-     .summary = "show a request, who has signed it, and the policy that it is about",
-     .args = "FILE|FOLDER",
-     .min_args = 1,
+     .summary = "verify a request or a folder of them, and show what it asks and who has signed",
+     .args = "[FILE|FOLDER]",
      .max_args = 1,
      .opts = show_opts,
      .example = "pleiad approval show ask.json",
      .run = show},
-    {.verb = "verify",
-     .summary = "verify an approval file, and show its scope, approvers and expiry",
-     .args = "FILE",
-     .min_args = 1,
-     .max_args = 1,
-     .opts = verify_opts,
-     .example = "pleiad approval verify approved.json",
-     .run = verify},
-    {.verb = "list",
-     .summary = "list the approval files in a folder, with their purpose and state",
-     .args = "[DIR]",
-     .max_args = 1,
-     .opts = verify_opts,
-     .example = "pleiad approval list approvals",
-     .run = list},
     {.verb = "export",
      .summary = "have a vault verify an approval and sign it as a JWS of its own",
      .args = "FILE",

@@ -98,7 +98,7 @@ static pl_err prove(struct audit *a, uint64_t index, struct pl_wr *out)
     return pl_wr_end(out);
 }
 
-static int run_prove(struct tool *t)
+static int write_receipt(struct tool *t)
 {
     struct audit a PL_CLEANUP(audit_close) = {.t = t};
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(RECEIPT_MAX);
@@ -171,7 +171,7 @@ static pl_err receipt_json(struct tool *t, const struct audit *a, uint64_t index
     return tool_json(t, pl_wr_span(&w));
 }
 
-static int run_receipt(struct tool *t)
+static int verify_receipt(struct tool *t)
 {
     struct audit a PL_CLEANUP(audit_close) = {.t = t};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(RECEIPT_MAX);
@@ -198,11 +198,18 @@ static int run_receipt(struct tool *t)
 
 /* ---- the commands ---------------------------------------------------------------------------- */
 
-#define POLICY_OPT                                                                                 \
-    {                                                                                              \
-        .name = "policy", .arg = TOOL_FILE, .meta = "FILE", .required = true,                      \
-        .help = "the trusted logs and witnesses (C2SP tlog-policy)"                                \
-    }
+static int run_receipt(struct tool *t)
+{
+    const bool policy = tool_text(t, "policy");
+    const bool entry = tool_text(t, "entry");
+    if (t->n_args == 1 && !(policy && entry))
+        return tool_usage(t, "--%s is missing", policy ? "entry" : "policy");
+    if (t->n_args == 1)
+        return verify_receipt(t);
+    if (policy || entry || tool_text(t, "salt"))
+        return tool_usage(t, "--policy, --entry and --salt go with a receipt's FILE");
+    return write_receipt(t);
+}
 
 static const struct tool_opt verify_opts[] = {
     {.name = "policy",
@@ -222,12 +229,14 @@ static const struct tool_opt verify_opts[] = {
     {0},
 };
 static const struct tool_opt receipt_opts[] = {
-    POLICY_OPT,
+    {.name = "policy",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the trusted logs and witnesses (C2SP tlog-policy); needed to verify"},
     {.name = "entry",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .required = true,
-     .help = "the entry that the receipt is for"},
+     .help = "the entry that the receipt is for; needed to verify"},
     {.name = "salt",
      .arg = TOOL_TEXT,
      .meta = "HEX",
@@ -303,18 +312,11 @@ const struct tool_cmd tool_audit[] = {
      .opts = verify_opts,
      .example = "pleiad audit verify --policy logs.policy --seen vault.head ./log",
      .run = audit_verify},
-    {.verb = "prove",
-     .summary = "write a receipt for an entry, from the log's public files",
-     .args = "FOLDER|URL INDEX",
-     .min_args = 2,
-     .max_args = 2,
-     .example = "pleiad audit prove ./log 40 > 40.tlog-proof",
-     .run = run_prove},
     {.verb = "receipt",
-     .summary = "verify offline that a log contains an entry",
-     .args = "FILE",
+     .summary = "verify a receipt offline, or write one for an entry of a log's public files",
+     .args = "FILE|LOG [INDEX]",
      .min_args = 1,
-     .max_args = 1,
+     .max_args = 2,
      .opts = receipt_opts,
      .example = "pleiad audit receipt --policy logs.policy --entry entry.bin 40.tlog-proof",
      .run = run_receipt},

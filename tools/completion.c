@@ -4,13 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static int bash(struct tool *t)
-{
-    (void)t;
-    tool_completion_bash();
-    return TOOL_DONE;
-}
-
 /* Text for a single-quoted word of zsh, in which _arguments gives brackets and colons a meaning. */
 static void zsh_text(const char *text)
 {
@@ -83,13 +76,12 @@ static void zsh_noun(const struct tool_noun *n)
     }
 }
 
-static int zsh(struct tool *t)
+static void print_zsh(void)
 {
-    (void)t;
     printf("#compdef pleiad\n# Made by `pleiad completion zsh`.\nlocal -a items\n"
            "_pleiad_names() {\n"
            "    local dir=${(Q)opt_args[--dir]/#\\~/$HOME}\n"
-           "    compadd -- ${(f)\"$(pleiad completion names $1 ${dir:+--dir=$dir} 2> /dev/null)\"} "
+           "    compadd -- ${(f)\"$(pleiad completion $1 ${dir:+--dir=$dir} 2> /dev/null)\"} "
            "||\n        { [[ $1 == (keys|principals) ]] && _files }\n}\n"
            "case \"$CURRENT $words[2] $words[3]\" in\n'2 '*) items=(");
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
@@ -98,29 +90,29 @@ static int zsh(struct tool *t)
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
         zsh_noun(n);
     printf("esac\n");
+}
+
+static int complete(struct tool *t)
+{
+    if (strcmp(t->args[0], "bash") == 0)
+        tool_completion_bash();
+    else if (strcmp(t->args[0], "zsh") == 0)
+        print_zsh();
+    else
+        return completion_print_names(t);
     return TOOL_DONE;
 }
 
-static const struct tool_opt names_opts[] = {TOOL_HOME_OPT, {0}};
+static const struct tool_opt opts[] = {TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_completion[] = {
-    {.verb = "bash",
-     .summary = "print completion for bash",
-     .args = "",
-     .example = "pleiad completion bash > ~/.local/share/bash-completion/completions/pleiad",
-     .run = bash},
-    {.verb = "zsh",
-     .summary = "print completion for zsh",
-     .args = "",
-     .example = "pleiad completion zsh > ~/.zfunc/_pleiad",
-     .run = zsh},
-    {.verb = "names",
-     .summary = "print the folder's keys, members, groups or applications, for those scripts",
-     .args = "KIND",
+    {.verb = "",
+     .summary = "print the completion script for bash or zsh, or the names that it offers",
+     .args = "SHELL|KIND",
      .min_args = 1,
      .max_args = 1,
-     .opts = names_opts,
-     .example = "pleiad completion names keys",
-     .run = completion_print_names},
+     .opts = opts,
+     .example = "pleiad completion bash > ~/.local/share/bash-completion/completions/pleiad",
+     .run = complete},
     {0},
 };

@@ -34,21 +34,6 @@ pl_err tool_witness_of(struct tool_witness *w, const char *endpoint, struct pl_s
     return PL_OK;
 }
 
-pl_err tool_witness_ask(struct tool_witnesses *ws, struct pl_app *app, const char *endpoint,
-                        bool born)
-{
-    char *json PL_CLEANUP(tool_text_free) = NULL;
-    struct tool_witness *w = &ws->of[ws->n];
-    PL_REQUIRE(ws->n < PL_WITNESSES_MAX && strlen(endpoint) < sizeof(w->at), CONFIG_VALUE);
-    PL_TRY(pl_vault_show(app, endpoint, &json));
-    PL_TRY(tool_witness_of(w, endpoint, pl_span_str(json)));
-    PL_REQUIRE(pl_span_is(pl_json_member(pl_span_str(json), "debug"), "false"), PROFILE_DEBUG);
-    PL_REQUIRE(born || strspn(w->root, "0") == sizeof(w->root) - 1, CONFIG_BORN);
-    ws->n++;
-    ws->vaults++;
-    return PL_OK;
-}
-
 /* The least w that holds for them. */
 static struct pl_quorum quorum(unsigned n, unsigned f)
 {
@@ -128,7 +113,7 @@ pl_err tool_config_write_root(struct pl_jw *j, const struct pl_root_path *r)
 struct making {
     const struct tool *t;
     const struct pl_config *old; /* that it replaces; NULL: it is a first one */
-    struct pl_span changes, defaults, unfinished;
+    struct pl_span changes, defaults;
     bool *out_freezes, *out_freezes_all;
     bool quiet;
     const struct tool_home *h;
@@ -295,65 +280,6 @@ static pl_err copy_members(struct pl_jw *out, const struct pl_span *source, unsi
     return pl_json_end(&j);
 }
 
-/* ---- vaults that end ---- */
-
-static void key_text(char *out, size_t n, const struct pl_note_key *key)
-{
-    struct pl_wr w = pl_wr_fixed((uint8_t *)out, n - 1);
-    if (key->kind)
-        pl_note_key_write(&w, key);
-    out[w.n] = 0;
-}
-
-static bool retires(const struct tool *t, const char *log)
-{
-    const char *one;
-    for (unsigned i = 0; (one = tool_nth_if_taken(t, "retire", i)); i++)
-        if (strcmp(one, log) == 0)
-            return true;
-    return false;
-}
-
-static void write_retired(const struct making *m, struct pl_jw *j)
-{
-    const char *one;
-    char text[512];
-    pl_jw_key(j, "retired");
-    pl_jw_open(j, '[');
-    for (unsigned i = 0; i < m->old->gone; i++) {
-        key_text(text, sizeof(text), &m->old->retired[i]);
-        pl_jw_text(j, text);
-    }
-    for (unsigned i = 0; (one = tool_nth_if_taken(m->t, "retire", i)); i++)
-        pl_jw_text(j, one);
-    pl_jw_close(j, ']');
-}
-
-/* The witnesses of the last configuration but those who end: as many as they are now may lie. */
-static pl_err remaining(const struct making *m)
-{
-    struct tool_witnesses *ws = m->ws;
-    unsigned ended = 0, asked = 0;
-    while (tool_nth_if_taken(m->t, "retire", asked))
-        asked++;
-    for (unsigned i = 0; i < m->old->witnesses; i++) {
-        const struct pl_config_witness *w = &m->old->witness[i];
-        struct tool_witness *out = &ws->of[ws->n];
-        const bool vault = w->log.kind;
-        key_text(out->key, sizeof(out->key), &w->key);
-        key_text(out->log, sizeof(out->log), &w->log);
-        snprintf(out->at, sizeof(out->at), "%s%.*s%.*s", vault ? "" : "https://", (int)w->at.n,
-                 (const char *)w->at.p, vault ? 0 : (int)w->path.n, (const char *)w->path.p);
-        const bool ends = vault && retires(m->t, out->log);
-        ended += ends;
-        ws->n += !ends;
-        ws->vaults += vault && !ends;
-    }
-    snprintf(m->failed, PATH_MAX, "--retire");
-    PL_REQUIRE(ended == asked || !m->old->vaults, CONFIG_RETIRED);
-    return tool_witnesses_count(ws, -1);
-}
-
 /* A change of pinned issuers freezes keys anyway. Unless the operator chose otherwise, it is made
  * the last such change that a rotation of their keys causes. */
 static bool starts_rotation(const struct making *m)
@@ -373,17 +299,12 @@ static bool starts_rotation(const struct making *m)
 static pl_err write_own(const struct making *m, struct pl_wr *w)
 {
     struct pl_jw j = pl_jw(w);
-    const bool ends = tool_nth_if_taken(m->t, "retire", 0);
-    if (ends && m->ws->n == 0)
-        PL_TRY(remaining(m));
     pl_jw_open(&j, '{');
-    if (ends)
-        write_retired(m, &j);
     pl_jw_key(&j, "serial");
     pl_jw_u64(&j, m->old->serial + 1);
     pl_jw_key(&j, "replaces");
     pl_jw_hex(&j, PL_ARR(m->old->root));
-    if (m->ws->n || ends)
+    if (m->ws->n)
         write_witnesses(&j, m->ws);
     if (tool_nth_if_taken(m->t, "label", 0))
         write_labels(m->t, &j);
@@ -497,7 +418,7 @@ static pl_err check(const struct making *m, struct pl_span text)
     pl_config_put(cfg);
     const enum pl_code code = pl_err_code(e);
     if (code == PL_E_CONFIG_SIGNATURES || code == PL_E_CONFIG_AUTHORITY) {
-        tool_note(m->t, "vaults will not accept it yet: %s, with `pleiad vault config --sign`",
+        tool_note(m->t, "vaults will not accept it yet: %s",
                   pl_code_text(code));
         return PL_OK;
     }
@@ -551,17 +472,13 @@ pl_err tool_operator(char out[static 65], const struct tool_home *h, const char 
 static pl_err make(const struct making *m, struct pl_priv *key, struct pl_wr *out)
 {
     struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
-    if (m->old ? m->old->authority.is_team : pl_team_is_folder(m->h->dir) && !m->unfinished.n) {
+    if (m->old ? m->old->authority.is_team : pl_team_is_folder(m->h->dir)) {
         PL_TRY(m->old ? write_next(m, &plain) : write_first(m, &plain, NULL));
         PL_TRY(pl_config_sign(m->c, out, pl_wr_span(&plain), NULL, 0));
         return check(m, pl_wr_span(out));
     }
-    PL_TRY(operator_path(m->failed, m->h, !m->old && !m->unfinished.n));
+    PL_TRY(operator_path(m->failed, m->h, !m->old));
     PL_TRY(tool_key_read(m->c, key, m->failed));
-    if (m->unfinished.n) {
-        PL_TRY(pl_config_sign_too(m->c, out, m->unfinished, key));
-        return check(m, pl_wr_span(out));
-    }
     PL_TRY(m->old ? write_next(m, &plain) : write_first(m, &plain, key));
     PL_TRY(pl_config_sign(m->c, out, pl_wr_span(&plain), key, 1));
     return check(m, pl_wr_span(out));
@@ -583,39 +500,22 @@ static pl_err read_object(const struct making *m, struct pl_wr *out, const char 
 }
 
 struct given {
-    struct pl_wr old, changes, unfinished;
+    struct pl_wr changes;
     struct pl_config *config; /* old */
 };
-
-/* `file` may be NULL. The loader's pointers start at the document or at its member "config". */
-static pl_err load_old(struct pl_config **out, struct pl_crypto *c, struct pl_span text,
-                       const char *file)
-{
-    char at[PL_JSON_POINTER_MAX], name[PL_JSON_POINTER_MAX], whole[PL_JSON_POINTER_MAX + 8];
-    const pl_err e = pl_config_load(out, c, text, at);
-    if (e == PL_OK || !file || !*at)
-        return e;
-    snprintf(name, sizeof(name), "%.*s", (int)strcspn(at + 1, "/"), at + 1);
-    snprintf(whole, sizeof(whole), "%s%s", member(text, name).n ? "" : "/config", at);
-    return pl_input_blame_at(e, file, text, whole, "");
-}
 
 static pl_err read_given(struct making *m, struct given *g, const struct tool_config_files *files)
 {
     static const char *const own[] = {"serial", "replaces"}; /* they follow from the last one */
-    PL_TRY(read_object(m, &g->unfinished, files->sign));
     PL_TRY(read_object(m, &g->changes, files->with));
-    PL_TRY(read_object(m, &g->old, files->replaces));
-    m->unfinished = pl_wr_span(&g->unfinished);
     m->changes = pl_wr_span(&g->changes);
     for (unsigned i = 0; i < 2; i++)
         if (g->changes.n && member(m->changes, own[i]).n) {
             snprintf(m->failed, PATH_MAX, "%s at /%s", files->with, own[i]);
             return PL_FAIL(JSON_UNKNOWN);
         }
-    const struct pl_span old = files->replaces ? pl_wr_span(&g->old) : files->previous;
-    if (old.n)
-        PL_TRY(load_old(&g->config, m->c, old, files->replaces));
+    if (files->previous.n)
+        PL_TRY(pl_config_load(&g->config, m->c, files->previous, NULL));
     m->defaults = files->defaults;
     m->out_freezes = files->out_freezes;
     m->out_freezes_all = files->out_freezes_all;
@@ -637,9 +537,7 @@ pl_err tool_config_make(const struct tool *t, const struct tool_home *h, struct 
         e = pl_locked_map(&locked, sizeof(struct pl_priv));
     if (e == PL_OK)
         e = make(&m, (struct pl_priv *)(void *)locked.base, out);
-    pl_wr_free(&g.old);
     pl_wr_free(&g.changes);
-    pl_wr_free(&g.unfinished);
     pl_config_put(g.config);
     pl_crypto_free(m.c);
     return e;

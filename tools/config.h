@@ -18,10 +18,6 @@ struct tool_witnesses {
     unsigned vaults, n;
     struct tool_witness of[PL_WITNESSES_MAX];
 };
-/* Asks the vault there, whose evidence must hold; of which program, is the caller's to judge.
- * CONFIG_BORN: it was born already, and may not be. */
-PL_CHECKED pl_err tool_witness_ask(struct tool_witnesses *ws, struct pl_app *app,
-                                   const char *endpoint, bool born);
 /* From what pl_vault_show() says of the vault at `endpoint`. */
 PL_CHECKED pl_err tool_witness_of(struct tool_witness *out, const char *endpoint,
                                   struct pl_span evidence);
@@ -29,20 +25,17 @@ PL_CHECKED pl_err tool_witness_of(struct tool_witness *out, const char *endpoint
  * that may be down. QUORUM. */
 PL_CHECKED pl_err tool_witnesses_count(struct tool_witnesses *ws, int f);
 
-/* Files of the command line; NULL: not given. */
+/* What a configuration is made from. */
 struct tool_config_files {
-    const char *replaces; /* the configuration that the new one follows, saying the same as it but
-                             for `with`, and for witnesses and labels where there are any here */
-    const char *with;     /* a JSON object: the members that are others now */
-    const char *sign;     /* a document that lacks signatures: it gets one more, and that is all */
-    struct pl_span previous; /* instead of `replaces`: that document itself */
+    const char *with;        /* NULL, or the file of a JSON object with the fields that change */
+    struct pl_span previous; /* the configuration that the new one follows; empty for a first one */
     struct pl_span defaults; /* a JSON object of members that `with` does not name */
     bool *out_freezes; /* NULL, or set if the change freezes keys; the root is then not shown */
     bool *out_freezes_all; /* NULL, or set if that does not depend on the keys' policies */
     bool quiet;        /* neither the root nor the effects of the change are shown */
 };
-/* The signed document; labels are those of --label. ws: where a vault is retired and none were
- * asked, whoever is left. out_failed: what an error is about. */
+/* Writes the signed document, with the labels of --label. Without witnesses in `ws`, those of the
+ * previous one stay. out_failed: what an error is about. */
 PL_CHECKED pl_err tool_config_make(const struct tool *t, const struct tool_home *h,
                                    struct tool_witnesses *ws, const struct tool_config_files *files,
                                    struct pl_wr *out, char out_failed[static PATH_MAX]);
@@ -62,7 +55,6 @@ PL_CHECKED pl_err tool_operator_unlockable(char hex[static 65]);
 /* Whether a vault that shows this operator may take a configuration of `authority`. */
 bool tool_operator_fits(const char *shown, const char authority[static 65]);
 
-int tool_vault_config(struct tool *t);
 int tool_vault_operator(struct tool *t);
 int tool_vault_backup(struct tool *t); /* vault_backup.c */
 

@@ -4,6 +4,7 @@
 #include "private/key.h"
 #include "tools/client.h"
 #include "tools/cli/input.h"
+#include "tools/constellation/vault_list.h"
 #include "tools/team/team.h"
 
 #include <stdio.h>
@@ -80,9 +81,28 @@ static int new_(struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_home_name(t), e);
 }
 
+static int tell_certificate(struct tool *t)
+{
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    char *pem PL_CLEANUP(tool_text_free) = NULL;
+    const char *path = tool_text(t, "identity");
+    const struct pl_app_config cfg = {.no_tee = true, .client_key = path};
+    if (!path)
+        return tool_usage(t, "--certificate needs the private key, as --identity");
+    pl_err e = pl_app_open(&app, &cfg);
+    if (e == PL_OK)
+        e = pl_app_certificate(&pem, app);
+    if (e != PL_OK)
+        return tool_app_fail(t, app, path, e);
+    printf("%s", pem);
+    return TOOL_DONE;
+}
+
 static int show(struct tool *t)
 {
     struct tool_home h;
+    if (tool_flag(t, "certificate"))
+        return tell_certificate(t);
     if (tool_text(t, "identity"))
         return tell_key(t, tool_text(t, "identity"));
     if (pl_team_is_folder(tool_home_name(t))) {
@@ -111,6 +131,10 @@ static int anchor(struct tool *t)
     char *json PL_CLEANUP(tool_text_free) = NULL;
     const char *profile[PROFILES_MAX], *name;
     unsigned n = 0;
+    if (tool_flag(t, "follow"))
+        return tool_print_following_anchor(t);
+    if (tool_text(t, "source") || tool_text(t, "min-serial"))
+        return tool_usage(t, "--source and --min-serial go with --follow");
     pl_err e = tool_home(&h, t, false);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
@@ -135,23 +159,6 @@ static int anchor(struct tool *t)
     return e == PL_OK ? tool_deliver(t, json) : tool_app_fail(t, app, "anchor", e);
 }
 
-/* ---- certificate ---- */
-
-static int certificate(struct tool *t)
-{
-    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    char *pem PL_CLEANUP(tool_text_free) = NULL;
-    const char *path = tool_text(t, "identity");
-    const struct pl_app_config cfg = {.no_tee = true, .client_key = path};
-    pl_err e = pl_app_open(&app, &cfg);
-    if (e == PL_OK)
-        e = pl_app_certificate(&pem, app);
-    if (e != PL_OK)
-        return tool_app_fail(t, app, path, e);
-    printf("%s", pem);
-    return TOOL_DONE;
-}
-
 static const struct tool_opt new_opts[] = {
     TOOL_HOME_OPT,
     {.name = "out",
@@ -170,6 +177,9 @@ static const struct tool_opt show_opts[] = {
      .arg = TOOL_FILE,
      .meta = "KEY",
      .help = "instead, print the hash of this public or private key"},
+    {.name = "certificate",
+     .arg = TOOL_FLAG,
+     .help = "print that key's one-day certificate, to which an issuer can bind tokens"},
     {0},
 };
 static const struct tool_opt anchor_opts[] = {
@@ -179,6 +189,20 @@ static const struct tool_opt anchor_opts[] = {
      .meta = "FILE",
      .repeats = true,
      .help = "a profile of acceptable vaults (default: DIR/vaults*.profile)"},
+    {.name = "follow",
+     .arg = TOOL_FLAG,
+     .help = "instead of pinning profiles, follow the owner's signed vault list"},
+    {.name = "source",
+     .arg = TOOL_TEXT,
+     .meta = "HOST:PORT",
+     .repeats = true,
+     .help = "an address at which to ask for the list (default: those of the vaults)"},
+    {.name = "min-serial",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = UINT32_MAX,
+     .help = "refuse lists with a lower serial"},
     {.name = "k",
      .letter = 'k',
      .arg = TOOL_NUMBER,
@@ -190,15 +214,6 @@ static const struct tool_opt anchor_opts[] = {
     {0},
 };
 
-static const struct tool_opt certificate_opts[] = {
-    {.name = "identity",
-     .arg = TOOL_FILE,
-     .meta = "KEY",
-     .help = "the key: a file, ssh-agent:KEY or a PKCS#11 URI",
-     .required = true},
-    {0},
-};
-
 const struct tool_cmd tool_identity[] = {
     {.verb = "new",
      .summary = "generate the owner's root key and an instance id, or a person's key",
@@ -207,22 +222,16 @@ const struct tool_cmd tool_identity[] = {
      .example = "pleiad identity new --dir me",
      .run = new_},
     {.verb = "show",
-     .summary = "print the owner's key hash and the instance id",
+     .summary = "print the owner's key hash and the instance id, or a key's hash or certificate",
      .args = "",
      .opts = show_opts,
      .example = "pleiad identity show",
      .run = show},
     {.verb = "anchor",
-     .summary = "print an anchor that pins the owner, the instance and the vault profiles",
+     .summary = "print an anchor that names the owner, and pins profiles or follows the vault list",
      .args = "",
      .opts = anchor_opts,
      .example = "pleiad identity anchor > anchor.json",
      .run = anchor},
-    {.verb = "certificate",
-     .summary = "print a one-day certificate for a key, to which an issuer can bind tokens",
-     .args = "",
-     .opts = certificate_opts,
-     .example = "pleiad identity certificate --identity me.pem >> me.pem",
-     .run = certificate},
     {0},
 };

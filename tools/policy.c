@@ -103,6 +103,12 @@ static pl_err print_sentences(const struct tool *t, const struct pl_policy *p)
 static int render(struct tool *t)
 {
     PL_CLEANUP(free_policy) struct pl_policy *p = NULL;
+    if ((tool_text(t, "descriptor") != NULL) == (t->n_args > 0))
+        return tool_usage(t, "give either a policy's FILE or --key");
+    if (t->n_args == 0 && tool_text(t, "set"))
+        return tool_usage(t, "--set goes with a FILE");
+    if (t->n_args == 0)
+        return tool_policy_render_key(t);
     int code = tool_policy_file(t, t->args[0], &p);
     if (code >= 0)
         return code;
@@ -127,6 +133,16 @@ static int diff(struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "output", e);
 }
 
+static int simulate(struct tool *t)
+{
+    const bool by_key = tool_text(t, "descriptor") != NULL;
+    if (by_key == (t->n_args == 2))
+        return tool_usage(t, "give either a SCENARIO or --key");
+    if (!by_key && tool_text(t, "days"))
+        return tool_usage(t, "--days goes with --key");
+    return by_key ? tool_policy_simulate_log(t) : tool_policy_simulate_run(t);
+}
+
 static const struct tool_opt set_opts[] = {TOOL_SET_OPT, {0}};
 
 const struct tool_cmd tool_policy[] = {
@@ -148,11 +164,10 @@ const struct tool_cmd tool_policy[] = {
      .example = "pleiad policy check examples/disk.json",
      .run = check},
     {.verb = "render",
-     .summary = "describe a policy in numbered sentences",
-     .args = "FILE",
-     .min_args = 1,
+     .summary = "describe the policy of a file or a key in numbered sentences",
+     .args = "[FILE]",
      .max_args = 1,
-     .opts = set_opts,
+     .opts = tool_policy_render_opts,
      .example = "pleiad policy render examples/disk.json",
      .run = render},
     {.verb = "diff",
@@ -164,22 +179,13 @@ const struct tool_cmd tool_policy[] = {
      .example = "pleiad policy diff examples/disk.json new.json",
      .run = diff},
     {.verb = "simulate",
-     .summary = "evaluate a policy on the cases in a file, and compare with the expected results",
-     .args = "POLICY SCENARIO",
-     .min_args = 2,
-     .max_args = 2,
-     .opts = set_opts,
-     .example = "pleiad policy simulate examples/disk.json examples/scenarios/disk.json",
-     .run = tool_policy_simulate_run},
-    {.verb = "what-if",
-     .summary = "replay a key's logged requests against another policy",
-     .args = "FILE",
+     .summary = "test a policy on the cases in a file, or on a key's logged requests",
+     .args = "POLICY [SCENARIO]",
      .min_args = 1,
-     .max_args = 1,
-     .opts = tool_policy_what_if_opts,
-     .example = "pleiad policy what-if new.json --days 30 --anchor anchor.json --descriptor "
-                "backup.key",
-     .run = tool_policy_what_if_run},
+     .max_args = 2,
+     .opts = tool_policy_simulate_opts,
+     .example = "pleiad policy simulate examples/disk.json examples/scenarios/disk.json",
+     .run = simulate},
     {.verb = "explain",
      .summary = "ask a key's vaults whether they would allow an operation, and why",
      .args = "[OPERATION]",
@@ -187,12 +193,6 @@ const struct tool_cmd tool_policy[] = {
      .opts = tool_policy_explain_opts,
      .example = "pleiad policy explain export --anchor anchor.json --descriptor backup.key",
      .run = tool_policy_explain_run},
-    {.verb = "show",
-     .summary = "print a key's policy at each of its vaults",
-     .args = "",
-     .opts = tool_policy_show_opts,
-     .example = "pleiad policy show --json --anchor anchor.json --descriptor backup.key",
-     .run = tool_policy_show_run},
     {.verb = "set",
      .summary = "replace a key's policy at each of its vaults; repeat it to retry",
      .args = "[FILE]",

@@ -112,7 +112,7 @@ int tool_policy_set(struct tool *t, const char *file, struct pl_wr *out,
     if (text.n && text.p[0] == '[')
         return tool_fail_with(
             t, file, PL_FAIL(JSON_TYPE),
-            "this is a list, as `pleiad policy show --json` prints for the vaults, "
+            "this is a list, as `pleiad policy render --json` prints for the vaults, "
             "and not one policy; extract one with `jq '.[0].policy'`");
     for (unsigned i = 0; (value = tool_nth(t, "set", i)); i++) {
         const char *path = split_set(value, name);

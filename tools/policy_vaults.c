@@ -1,10 +1,9 @@
-/* pleiad policy set and show: the policy of a key at each of its vaults. */
+/* pleiad policy set and render --key: the policy of a key at each of its vaults. */
 #include "tools/policy_vaults.h"
 #include "policy/change.h"
 #include "policy/statement.h"
 #include "private/rights.h"
 #include "tools/cli/each_change.h"
-#include "tools/policy/compat/literal_builds.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
 #include "tools/seats.h"
@@ -84,14 +83,43 @@ static int ended(struct tool *t, struct tool_seats *s, pl_err e)
     return tool_seats_finish(t, s, e == PL_OK ? out : e);
 }
 
-int tool_policy_show_run(struct tool *t)
+/* Prints each distinct policy once, since a faulty or lagging vault may have another. */
+static pl_err print_sentences(const struct tool_seats *s)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_policy *at[PL_VAULTS_MAX] = {};
+    pl_err e = pl_crypto_new(&c);
+    for (size_t i = 0; e == PL_OK && i < s->vaults; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 20);
+        const struct pl_span policy = tool_span(pl_admin_vault_at(s->admin, i)->policy);
+        char vault[65];
+        if (policy.n == 0 || pl_policy_load(&at[i], c, policy, NULL) != PL_OK)
+            continue;
+        bool is_new = true;
+        for (size_t k = 0; k < i; k++)
+            is_new = is_new && !(at[k] && tool_policy_alike(at[k], at[i]));
+        if (!is_new)
+            continue;
+        pl_hex(vault, PL_ARR(pl_admin_key(s->admin)->vault[i].place.vault_id));
+        e = pl_policy_render(&text, at[i]);
+        if (e == PL_OK)
+            printf("The policy at %.8s:\n%.*s\n", vault, (int)text.n, (const char *)text.p);
+    }
+    for (size_t i = 0; i < s->vaults; i++)
+        pl_policy_free(at[i]);
+    return e;
+}
+
+int tool_policy_render_key(struct tool *t)
 {
     const char *last = "";
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.name = tool_text(t, "name")};
     int code = tool_seats_begin(t, &s);
     if (code >= 0)
         return code;
-    const pl_err e = pl_admin_read_policy(s.admin);
+    pl_err e = pl_admin_read_policy(s.admin);
+    if (e == PL_OK && !t->json)
+        e = print_sentences(&s);
     code = e == PL_OK ? ended(t, &s, e) : tool_seats_finish(t, &s, e);
     for (size_t i = 0; code == TOOL_DONE && !t->json && i < s.vaults; i++) {
         const char *seen = pl_admin_vault_at(s.admin, i)->seen;
@@ -307,8 +335,6 @@ int tool_policy_set_run(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {0};
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
-    if (tool_text(t, "application"))
-        return tool_policy_move(t);
     int code = check_usage(t);
     if (code < 0 && t->n_args)
         code = read_policy(t, &policy);
@@ -324,7 +350,8 @@ int tool_policy_set_run(struct tool *t)
 
 /* ---- options ---- */
 
-const struct tool_opt tool_policy_show_opts[] = {TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
+const struct tool_opt tool_policy_render_opts[] = {
+    TOOL_SET_OPT, TOOL_KEY_OPT(false), TOOL_SEATS_CALLER_OPTS, TOOL_PINNED_NAME_OPT, {0}};
 const struct tool_opt tool_policy_set_opts[] = {
     TOOL_MANY_SEATS_OPTS,
     TOOL_PINNED_NAME_OPT,
@@ -332,17 +359,13 @@ const struct tool_opt tool_policy_set_opts[] = {
     TOOL_OWNER_NAME_OPT,
     TOOL_MIGRATE_OPT,
     TOOL_CHANGE_OPTS,
-    {.name = "application",
-     .arg = TOOL_TEXT,
-     .meta = "NAME",
-     .help = "instead of FILE: list the keys' builds for this application, and refer to that list"},
     {.name = "resume",
      .arg = TOOL_FLAG,
      .help = "instead of FILE: finish a change that was interrupted or did not reach all vaults"},
     {.name = "seen",
      .arg = TOOL_TEXT,
      .meta = "HEX",
-     .help = "refuse unless the current policy has this digest, which `policy show` prints"},
+     .help = "refuse unless the current policy has this digest, which `policy render` prints"},
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation or wait for approvals"},
     {0},
 };

@@ -6,10 +6,10 @@
 #include "tools/job.h"
 
 int tool_policy_explain_run(struct tool *t);
-int tool_policy_what_if_run(struct tool *t);
+int tool_policy_simulate_log(struct tool *t);
 int tool_policy_set_run(struct tool *t);
-int tool_policy_show_run(struct tool *t);
-extern const struct tool_opt tool_policy_explain_opts[], tool_policy_what_if_opts[],
-    tool_policy_set_opts[], tool_policy_show_opts[];
+int tool_policy_render_key(struct tool *t);
+extern const struct tool_opt tool_policy_explain_opts[], tool_policy_simulate_opts[],
+    tool_policy_set_opts[], tool_policy_render_opts[];
 
 #endif

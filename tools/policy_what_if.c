@@ -1,4 +1,4 @@
-/* pleiad policy what-if: the requests that the logs of a key hold, put to another policy. */
+/* pleiad policy simulate --key: the requests that the logs of a key hold, put to another policy. */
 #include "api/api.h"
 #include "private/mounts.h"
 #include "private/team_state.h"
@@ -283,19 +283,19 @@ static int ask_all(struct asking *a, struct audit_key *k)
     return code == TOOL_DONE && a->groups ? TOOL_REFUSED : code;
 }
 
-const struct tool_opt tool_policy_what_if_opts[] = {
-    AUDIT_KEY_OPTS(true),
+const struct tool_opt tool_policy_simulate_opts[] = {
+    AUDIT_KEY_OPTS(false),
     {.name = "days",
      .arg = TOOL_NUMBER,
      .meta = "N",
      .min = 1,
      .max = 36500,
-     .help = "only requests of the last N days"},
+     .help = "with --key: only the requests of the last N days"},
     TOOL_SET_OPT,
     {0},
 };
 
-int tool_policy_what_if_run(struct tool *t)
+int tool_policy_simulate_log(struct tool *t)
 {
     static struct audit_key k;
     struct asking a = {.t = t, .k = &k, .code = -1};

@@ -53,8 +53,9 @@ int tool_confirm(struct tool *t, const char *question); /* and otherwise refuses
 
 static inline struct pl_span tool_span(struct pl_bytes b) { return pl_span(b.p, b.n); }
 
-#define TOOL_SEATS_OPTS                                                                            \
-    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_DEADLINE_OPT,               \
+#define TOOL_SEATS_OPTS TOOL_KEY_OPT(true), TOOL_SEATS_CALLER_OPTS
+#define TOOL_SEATS_CALLER_OPTS                                                                     \
+    TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_DEADLINE_OPT,               \
         TOOL_AS_OPT("owner"), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
 
 #endif

@@ -2,6 +2,7 @@
 #include "policy/config.h"
 #include "tools/job.h"
 #include "tools/config.h"
+#include "tools/constellation/vault_list.h"
 #include "tools/registry.h"
 
 #include <string.h>
@@ -28,6 +29,19 @@ static pl_err list_json(struct tool *t, const struct tool_vault *v, size_t n)
     return tool_json(t, pl_wr_span(&w));
 }
 
+/* Keeps the vaults at HOST or HOST:PORT, and returns their number. */
+static size_t keep_at(struct tool_vault *v, size_t n, const char *address)
+{
+    const size_t length = strlen(address);
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        const char *at = v[i].endpoint;
+        if (strncasecmp(at, address, length) == 0 && (!at[length] || at + length == strrchr(at, ':')))
+            v[kept++] = v[i];
+    }
+    return kept;
+}
+
 static int list_own(struct tool *t, const struct tool_home *h)
 {
     static const char *const heads[] = {"VAULT", "ENDPOINT"};
@@ -36,6 +50,10 @@ static int list_own(struct tool *t, const struct tool_home *h)
     pl_err e = tool_vaults_read(h, v, &n);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
+    if (t->n_args)
+        n = keep_at(v, n, t->args[0]);
+    if (t->n_args && n == 0)
+        return tool_usage(t, "none of the folder's vaults is at %s", t->args[0]);
     if (t->json) {
         e = list_json(t, v, n);
     } else {
@@ -148,50 +166,25 @@ static int list(struct tool *t)
     struct tool_home h;
     bool registry = tool_text(t, "registry"), file = tool_text(t, "file");
     bool narrow = tool_text(t, "tee") || tool_text(t, "measurement") || tool_text(t, "label");
+    const bool is_signed = tool_flag(t, "signed") || tool_text(t, "anchor");
     if (registry && file)
         return tool_usage(t, "give --registry or --file, not both");
+    if ((registry || file) + is_signed + t->n_args > 1)
+        return tool_usage(t, "give only one of HOST, --registry or --file, and --signed or --anchor");
     if (narrow && !registry && !file)
         return tool_usage(t, "--tee, --measurement and --label go with --registry or --file");
+    if (is_signed)
+        return tool_print_signed_list(t);
     pl_err e = tool_home(&h, t, false);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
     return registry || file ? list_entries(t, &h) : list_own(t, &h);
 }
 
-/* ---- id ---- */
-
-static int id(struct tool *t)
-{
-    struct tool_vault v[TOOL_VAULTS_MAX];
-    struct tool_home h;
-    const char *address = t->args[0], *found = NULL;
-    const size_t length = strlen(address);
-    size_t n = 0, matches = 0;
-    pl_err e = tool_home(&h, t, false);
-    if (e == PL_OK)
-        e = tool_vaults_read(&h, v, &n);
-    if (e != PL_OK)
-        return tool_fail(t, tool_home_name(t), e);
-    for (size_t i = 0; i < n; i++) {
-        const char *at = v[i].endpoint;
-        if (strncasecmp(at, address, length) != 0 ||
-            (at[length] && at + length != strrchr(at, ':')))
-            continue;
-        found = v[i].id;
-        matches++;
-    }
-    if (matches != 1)
-        return tool_usage(
-            t, "%zu of the folder's vaults are at %s; pleiad vault list shows their addresses",
-            matches, address);
-    printf(t->json ? "{\"vault_id\":\"%s\"}\n" : "%s\n", found);
-    return TOOL_DONE;
-}
-
-/* ---- verify, status ---- */
+/* ---- status ---- */
 
 /* The configuration root that the evidence carries must be that of the file. */
-static pl_err check_config(struct tool *t, const char *path, const char *shown)
+static pl_err check_config(struct tool *t, const char *path, struct pl_span evidence)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_crypto *c = NULL;
@@ -202,7 +195,7 @@ static pl_err check_config(struct tool *t, const char *path, const char *shown)
     pl_err e = pl_config_load(&cfg, c, pl_wr_span(&text), NULL);
     if (e == PL_OK) {
         pl_hex(hex, PL_ARR(cfg->root));
-        struct pl_span root = pl_json_member(pl_span_str(shown), "config_root");
+        struct pl_span root = pl_json_member(evidence, "config_root");
         if (root.n != sizeof(hex) + 1 || !pl_span_is(pl_span_sub(root, 1, root.n - 2), hex))
             e = PL_FAIL(VAULT_CONFIG);
         else if (cfg->time == PL_TIME_HOST)
@@ -312,9 +305,9 @@ static pl_err check_id(struct pl_span evidence, const uint8_t *id)
 }
 
 /* Compares the vault's main measurement with those of --measurement. Returns an exit code. */
-static int check_measurement(const struct tool *t, const char *endpoint, const char *shown)
+static int check_measurement(const struct tool *t, const char *endpoint, struct pl_span evidence)
 {
-    const struct pl_span quoted = pl_json_member(pl_span_str(shown), "main_measurement");
+    const struct pl_span quoted = pl_json_member(evidence, "main_measurement");
     const struct pl_span has = quoted.n >= 2 ? pl_span_sub(quoted, 1, quoted.n - 2) : quoted;
     const char *expected;
     unsigned i = 0;
@@ -326,38 +319,27 @@ static int check_measurement(const struct tool *t, const char *endpoint, const c
                                    (int)has.n, (const char *)has.p);
 }
 
-static int verify_one(struct tool *t, struct pl_app *app, const char *endpoint, const uint8_t *id)
-{
-    char *json PL_CLEANUP(tool_text_free) = NULL;
-    const char *config = tool_text(t, "config");
-    pl_err e = pl_vault_show_within(app, endpoint, (unsigned)tool_number(t, "deadline", 0), &json);
-    if (e == PL_OK)
-        e = check_id(pl_span_str(json), id);
-    if (e != PL_OK)
-        return tool_app_fail(t, app, endpoint, e);
-    e = t->json ? tool_json(t, pl_span_str(json)) : print_facts(t, endpoint, json);
-    if (e == PL_OK && config)
-        e = check_config(t, config, json);
-    return e == PL_OK ? check_measurement(t, endpoint, json)
-                      : tool_fail(t, config ? config : endpoint, e);
-}
-
 static int status_one(struct tool *t, struct pl_app *app, const char *endpoint, const uint8_t *id)
 {
     char *json PL_CLEANUP(tool_text_free) = NULL;
+    const char *config = tool_text(t, "config");
     pl_err e =
         pl_vault_health_within(app, endpoint, (unsigned)tool_number(t, "deadline", 0), &json);
-    if (e == PL_OK)
-        e = check_id(pl_json_member(pl_span_str(json), "evidence"), id);
+    if (e != PL_OK)
+        return tool_app_fail(t, app, endpoint, e);
+    const struct pl_span evidence = pl_json_member(pl_span_str(json), "evidence");
+    e = check_id(evidence, id);
     if (e != PL_OK)
         return tool_app_fail(t, app, endpoint, e);
     e = t->json ? tool_json(t, pl_span_str(json)) : print_facts(t, endpoint, json);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
+    if (e != PL_OK)
+        return tool_fail(t, "standard output", e);
+    e = config ? check_config(t, config, evidence) : PL_OK;
+    return e == PL_OK ? check_measurement(t, endpoint, evidence) : tool_fail(t, config, e);
 }
 
 /* The worst of all exit codes, so that one bad vault is not hidden by a good one. */
-static int each(struct tool *t,
-                int (*one)(struct tool *t, struct pl_app *app, const char *at, const uint8_t *id))
+static int status(struct tool *t)
 {
     static struct pl_place place[TOOL_IDS_MAX];
     struct tool_home h;
@@ -371,23 +353,24 @@ static int each(struct tool *t,
     if (e != PL_OK)
         return tool_app_fail(t, NULL, h.dir, e);
     if (t->n_args)
-        return one(t, app, t->args[0], NULL);
+        return status_one(t, app, t->args[0], NULL);
     e = tool_places_all(t, app, &h, place, &n);
     if (e != PL_OK)
         return tool_app_fail(t, app, h.dir, e);
     for (size_t i = 0; i < n; i++) {
-        int code = one(t, app, place[i].endpoint, place[i].vault_id);
+        int code = status_one(t, app, place[i].endpoint, place[i].vault_id);
         worst = code > worst ? code : worst;
     }
     return worst;
 }
 
-static int verify(struct tool *t) { return each(t, verify_one); }
-static int status(struct tool *t) { return each(t, status_one); }
-
-static const struct tool_opt id_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt list_opts[] = {
     TOOL_HOME_OPT,
+    {.name = "signed", .arg = TOOL_FLAG, .help = "print a sole owner's signed vault list"},
+    {.name = "anchor",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "obtain and confirm that list as an application with this anchor does"},
     TOOL_REGISTRY_OPT,
     {.name = "file",
      .arg = TOOL_FILE,
@@ -411,8 +394,6 @@ static const struct tool_opt list_opts[] = {
     {0},
 };
 static const struct tool_opt status_opts[] = {
-    TOOL_HOME_OPT, TOOL_REGISTRY_OPT, TOOL_DEADLINE_OPT, {0}};
-static const struct tool_opt verify_opts[] = {
     TOOL_HOME_OPT,
     TOOL_REGISTRY_OPT,
     TOOL_DEADLINE_OPT,
@@ -439,78 +420,17 @@ static const struct tool_opt operator_opts[] = {
      .help = "for a team's vault that neither peers nor custodians can open"},
     {0},
 };
-static const struct tool_opt config_opts[] = {
-    TOOL_HOME_OPT,
-    {.name = "witness",
-     .arg = TOOL_TEXT,
-     .meta = "KEY@URL",
-     .repeats = true,
-     .help = "an external witness, such as pleiad-witnessd"},
-    {.name = "measurement",
-     .arg = TOOL_TEXT,
-     .meta = "HEX",
-     .repeats = true,
-     .help = "the measurement of a build that you trust; other builds are refused (default: all "
-             "vaults must run the same build)"},
-    {.name = "liars",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .max = PL_WITNESSES_MAX,
-     .help = "the number of faulty witnesses to tolerate (default: the most that still lets one be "
-             "down)"},
-    {.name = "label",
-     .arg = TOOL_TEXT,
-     .meta = "NAME=VALUE",
-     .repeats = true,
-     .help = "a vault label that policies can require"},
-    {.name = "replaces",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "write the successor of this configuration; only vaults that are named are contacted"},
-    {.name = "with",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "with --replaces: a JSON object of the members to change; null removes one"},
-    {.name = "retire",
-     .arg = TOOL_TEXT,
-     .meta = "KEY",
-     .repeats = true,
-     .help = "with --replaces: permanently retire the vault with this log key"},
-    {.name = "sign",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "add a signature to this configuration, if its authority has several keys"},
-    {.name = "out",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "write this new file instead of standard output"},
-    {0},
-};
 
 const struct tool_cmd tool_vault[] = {
     {.verb = "list",
-     .summary = "list the vaults of the folder, of a registry or of a file of entries",
-     .args = "",
+     .summary = "list the vaults of the folder, of its signed list, of a registry or of a file",
+     .args = "[HOST[:PORT]]",
+     .max_args = 1,
      .opts = list_opts,
      .example = "pleiad vault list --registry https://127.0.0.1:8444",
      .run = list},
-    {.verb = "id",
-     .summary = "print the id of the folder's vault at an address, without contacting it",
-     .args = "HOST[:PORT]",
-     .min_args = 1,
-     .max_args = 1,
-     .opts = id_opts,
-     .example = "pleiad vault id host2",
-     .run = id},
-    {.verb = "verify",
-     .summary = "connect to a vault, verify its evidence and print its claims",
-     .args = "[ENDPOINT]",
-     .max_args = 1,
-     .opts = verify_opts,
-     .example = "pleiad vault verify --config .pleiad/config.json",
-     .run = verify},
     {.verb = "status",
-     .summary = "connect to a vault, verify its evidence and print its status",
+     .summary = "connect to a vault, verify its evidence, and print its claims and status",
      .args = "[ENDPOINT]",
      .max_args = 1,
      .opts = status_opts,
@@ -522,14 +442,6 @@ const struct tool_cmd tool_vault[] = {
      .opts = operator_opts,
      .example = "pleiad vault operator",
      .run = tool_vault_operator},
-    {.verb = "config",
-     .summary = "write a configuration in which the vaults witness each other, or its successor",
-     .args = "[ENDPOINT...]",
-     .max_args = PL_WITNESSES_MAX,
-     .opts = config_opts,
-     .example = "pleiad vault config 192.0.2.7:8443 192.0.2.8:8443 192.0.2.9:8443 192.0.2.10:8443 "
-                "--out config.json",
-     .run = tool_vault_config},
     {.verb = "backup",
      .summary = "copy the directory of a vault, which may be running",
      .args = "DIR COPY",

@@ -312,7 +312,7 @@ static pl_err check_seen(struct pl_admin *a, const char *seen)
     }
     const pl_err e = pl_update_pass(&a->update, other, PL_FAIL(POLICY_VERSION));
     if (e != PL_OK)
-        pl_app_say(a->app, "", "begin with what `pleiad policy show` shows now");
+        pl_app_say(a->app, "", "begin with what `pleiad policy render` shows now");
     return e;
 }
 

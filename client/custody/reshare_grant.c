@@ -20,7 +20,7 @@ static pl_err outdated(const struct pl_reshare *r)
 {
     pl_app_say(r->app, "",
                "the grant does not have the key's present policy; the owner must issue one from "
-               "the policy that `pleiad policy show --json` prints");
+               "the policy that `pleiad policy render --json` prints");
     return PL_FAIL(POLICY_VERSION);
 }
 

@@ -85,7 +85,7 @@ pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
             !pl_same_co_owners(policy, theirs, *out))
             return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS),
                                   "the vaults give an owner different keys; compare them with "
-                                  "`pleiad policy show`, and run `pleiad policy set`");
+                                  "`pleiad policy render`, and run `pleiad policy set`");
     }
     return PL_OK;
 }

@@ -137,9 +137,9 @@ static pl_err check_issued(int64_t *out_until_s, struct pl_crypto *c, struct pl_
 static pl_err check_self_signed(int64_t *out_until_s, struct pl_crypto *c, struct pl_span der)
 {
     struct pl_ratls cert;
-    PL_TRY(
-        pl_hsm_explain(pl_ratls_parse(c, &cert, der, PL_RATLS_CHANNEL),
-                       "a self-signed certificate must come from `pleiad identity certificate`"));
+    PL_TRY(pl_hsm_explain(
+        pl_ratls_parse(c, &cert, der, PL_RATLS_CHANNEL),
+        "a self-signed certificate must come from `pleiad identity show --certificate`"));
     *out_until_s = cert.valid.to_s;
     return PL_OK;
 }

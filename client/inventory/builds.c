@@ -128,8 +128,6 @@ static void tell_retirements(struct pl_health *h)
 struct finding {
     const char *retired; /* a retired build that can still use the key */
     const char *missing; /* a build of its template or its application's list that cannot */
-    /* If that is a listed one and the key can refer to the list: the two names for the remedy. */
-    const char *application, *template;
 };
 
 /* The newest template of this name, if its text is known. */
@@ -163,23 +161,16 @@ static const char *find_application(const struct pl_health *h, const struct pl_p
 }
 
 static void compare_with_list(struct finding *f, struct pl_health *h, const struct pl_policy *p,
-                              const char *application, const char *name)
+                              const char *application)
 {
-    struct pl_policy *moved PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_listed_build *build;
     const char *missing = NULL;
     for (size_t i = pl_roster_builds(&build, h->holds.roster, application); i-- > 0;)
         if (!missing && !pl_policy_profiles_with(p, build[i].id.sha256) &&
             !pl_hold_set_retirement(&h->holds, &build[i].id))
             missing = build[i].id.name;
-    if (!missing || pl_policy_refers_to(p, application))
-        return;
-    f->missing = missing;
-    if (pl_policy_with_reference(&moved, p, application) == PL_OK) {
-        f->application = application;
-        f->template = pl_health_text(h, "%s", name);
-    }
-    pl_hsm_enter();
+    if (missing && !pl_policy_refers_to(p, application))
+        f->missing = missing;
 }
 
 /* `name` is that of the key's template. */
@@ -205,7 +196,7 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
     }
     const char *application = find_application(h, p, template, name);
     if (application && pl_policy_can_be_held(p, h->holds.roster))
-        compare_with_list(&f, h, p, application, name);
+        compare_with_list(&f, h, p, application);
     return f;
 }
 
@@ -264,27 +255,9 @@ static bool is_shell_word(const char *name)
                         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./")];
 }
 
-/* The keys of one template share the text, and so appear together. */
-static void warn_of_list(struct warner *w, const char *name, const struct finding *f)
-{
-    char label[PL_POLICY_NAME + 2];
-    (void)snprintf(label, sizeof(label), "%s/", f->template);
-    const char *keys = strncmp(name, label, strlen(label)) == 0
-                           ? pl_health_text(w->report, "'%s*'", label)
-                       : is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name
-                                                                               : "NAME";
-    pl_health_note(w->report, name,
-                   "the listed build %s cannot use it, because it has the builds of an "
-                   "older template; run `pleiad policy set --key %s --application %s`",
-                   f->missing, keys, f->application);
-}
-
 static void warn_of_key(struct warner *w, const char *name, const struct finding *f)
 {
-    const bool needs_staging = f->missing && !f->application;
-    if (f->application)
-        warn_of_list(w, name, f);
-    if (!f->retired && !needs_staging)
+    if (!f->retired && !f->missing)
         return;
     const char *key = is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name : "NAME";
     if (f->retired)
@@ -292,7 +265,7 @@ static void warn_of_key(struct warner *w, const char *name, const struct finding
             w->report, name,
             "the retired build %s can still use it; run `pleiad profile retire --key %s %s`",
             f->retired, key, f->retired);
-    if (needs_staging)
+    if (f->missing)
         pl_health_note(
             w->report, name,
             "the build %s of its application cannot use it; give that build's profile to "

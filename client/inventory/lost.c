@@ -251,7 +251,7 @@ static pl_err check(const struct suspect *s)
         return say_lost(s);
     return pl_hsm_explain(PL_FAIL(DENIED),
                           "either %s was lost with %s, and a backup may have it, or this caller is "
-                          "refused; an administrator's `pleiad policy show` tells which",
+                          "refused; an administrator's `pleiad policy render` tells which",
                           s->name, s->hosts);
 }
 

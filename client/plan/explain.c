@@ -65,7 +65,7 @@ static const struct {
                        "decide with `pleiad key freeze`, `unfreeze`, `delete` or `restore`"},
     [PL_LEFT_POLICY] = {PL_E_REPLICA_LAGS,
                         "the key's policy differs in vault %s from the other vaults or the record; "
-                        "compare with `pleiad policy show`, and decide with `pleiad policy set`"},
+                        "compare with `pleiad policy render`, and decide with `pleiad policy set`"},
     [PL_LEFT_MIN_VERSION] = {PL_E_REPLICA_LAGS, "the key's minimum version differs in vault %s; "
                                                 "decide with `pleiad key rotate --min-version`"},
     [PL_LEFT_MATERIAL] = {PL_E_REPLICA_DIFFERS,

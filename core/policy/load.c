@@ -240,7 +240,7 @@ static void load_profile_set(struct load *l, struct pl_json *j, struct profile *
         else if (compiled.config_roots == 0 && !l->present[FIELD_CUSTOMER])
             pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE),
                            "vault profile `%s` has no config_root: list the accepted configuration "
-                           "roots (pleiad vault verify prints them)",
+                           "roots (pleiad vault status prints them)",
                            entry->name);
         pl_profile_pack(&l->packed, &compiled);
         pl_json_raw(&whole, &raw);

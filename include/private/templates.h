@@ -54,20 +54,10 @@ const struct pl_policy *pl_admin_next_policy_at(const struct pl_admin *admin, si
 /* The name of the template under which the key was created, or "". Blocks. RECOVER_FEW. */
 pl_err pl_admin_application(struct pl_admin *admin, char out[PL_TEMPLATE_NAME_SIZE]);
 
-/* ---- From literal builds to a reference ------------------------------------------------------ */
+/* ---- The owner of a policy ------------------------------------------------------------------- */
 
 /* Whether one team is the policy's only owner, so that its holds and lists can apply. That is not
  * so for a data owner's grant or its template. */
 bool pl_policy_follows_team(const struct pl_policy *p);
-/* The set of the policy's profiles with which the application is admitted. Those are the profiles
- * of the principal in `apps` that has its name, or else of the only one. 0 if there is neither. */
-uint32_t pl_policy_builds_of(const struct pl_policy *p, const char *application);
-/* The same policy with a reference to the application's list in their place. POLICY_UNUSABLE, with
- * the cause as a clause in the detail, if it cannot have one. Free *out with pl_policy_free(). */
-pl_err pl_policy_with_reference(struct pl_policy **out, const struct pl_policy *p,
-                                const char *application);
-/* Plans that change of a key. It takes no build away as long as the team lists each, which the
- * caller must see to first. The errors are those of pl_admin_plan_policy(), and CHANGE_ALONE. */
-pl_err pl_admin_plan_reference(struct pl_admin *admin, const char *application);
 
 #endif

@@ -272,7 +272,8 @@ static json_t *remedy_of(const json_t *record)
     if (strncmp(text_of(first, "error"), "CHANGE_", 7) != 0)
         return change_command(change, true);
     json_auto_t *word = change_key_word(change);
-    return json_sprintf("pleiad %s --key %s", changes_state(change) ? "key status" : "policy show",
+    return json_sprintf("pleiad %s --key %s",
+                        changes_state(change) ? "key status" : "policy render",
                         word ? json_string_value(word) : "KEY");
 }
 

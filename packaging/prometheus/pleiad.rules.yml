@@ -183,14 +183,14 @@ groups:
         expr: pleiad_rating_accepted{stream="standard"} == 0
         labels: {severity: critical}
         annotations:
-          summary: "Clients with current collateral refuse {{ $labels.vault }}. Run pleiad collateral preview."
+          summary: "Clients with current collateral refuse {{ $labels.vault }}. Run pleiad collateral fetch --preview."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadratingunaccepted
 
       - alert: PleiadRatingFalling
         expr: pleiad_rating_accepted{stream="early"} == 0
         labels: {severity: warning}
         annotations:
-          summary: "Intel's next rating will make clients refuse {{ $labels.vault }}. Run pleiad collateral preview."
+          summary: "Intel's next rating will make clients refuse {{ $labels.vault }}. Run pleiad collateral fetch --preview."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadratingfalling
 
       - alert: PleiadRatingStale

@@ -80,7 +80,7 @@ def store_minimums(c):
 
 
 def check_minimums(f):
-    policy = f.json("policy", "show", "--key", "shop")[0]["policy"]
+    policy = f.json("policy", "render", "--key", "shop")[0]["policy"]
     profile, = policy["profiles"].values()
     ok("the vault's policy has the minimums", profile["min_tcb"] == MINIMUMS, profile)
     f.write("shown.json", json.dumps(policy).encode())

@@ -40,7 +40,7 @@ def test():
     done = f.run("sign", "--key", "shared", "release.txt")
     ok("the key signs as before", "handle" in certificate["statement"] and done.stdout == f.read("signature"),
        done.stderr)
-    shown = f.must("approval", "verify", "request.json").stdout
+    shown = f.must("approval", "show", "request.json").stdout
     ok("the request shows its claims", b"the first release" in shown and b"release.txt" in shown, shown)
 
 

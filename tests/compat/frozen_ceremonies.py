@@ -43,7 +43,7 @@ def write(c):
         c.must("key", "create", "--type", "ed25519", "--name", key)
         c.write(key + ".signature", c.must("sign", "--key", key, stdin=b"a message").stdout)
     away, lost = c.json("dev", "status")["vaults"][:2]
-    policy = c.json("policy", "show", "--key", "lagging")[0]["policy"]
+    policy = c.json("policy", "render", "--key", "lagging")[0]["policy"]
     for rule in policy["operations"]:
         rule["allow"] = [op for op in rule["allow"] if op != "rotate"]
     policy["operations"] = [rule for rule in policy["operations"] if rule["allow"]]
@@ -67,7 +67,7 @@ def test():
     f.must("dev", "up")
     ok("only one reshare is finished",
        [f.manifest["lost"] in members(f, key) for key in KEYS] == [False, True])
-    policies = {json.dumps(copy["policy"]["operations"]) for copy in f.json("policy", "show", "--key", "lagging")}
+    policies = {json.dumps(copy["policy"]["operations"]) for copy in f.json("policy", "render", "--key", "lagging")}
     ok("the members of the other have two policies", len(policies) == 2, policies)
     done = f.run("repair", "--all")
     ok("a repair finishes the other", done.returncode == 0, done.stderr)

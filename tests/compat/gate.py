@@ -75,7 +75,7 @@ key reshare --key joint-signer
 key reshare --key db
 key track disk.img
 kv get secret/app/db AGENT
-kv list secret
+kv get secret
 APP luks open --test --anchor anchor.json disk.img
 constellation resume
 key freeze --key cipher
@@ -85,9 +85,9 @@ ALLOWED_WITH_CUSTODIANS = "constellation backup backups"
 OTHERS = {
     # These change neither a team nor a key of it.
     "team anchor", "team secret-id", "constellation status", "constellation drill", "key access", "key attest",
-    "key describe", "key export", "key show", "key status", "key verify-attestation", "import seal", "import show",
-    "policy check", "policy diff", "policy explain", "policy new", "policy render", "policy show", "policy simulate",
-    "policy what-if", "profile list", "profile review", "luks add-passphrase", "luks check-root", "luks descriptor",
+    "key describe", "key export", "key show", "key status", "key verify-attestation", "import seal",
+    "policy check", "policy diff", "policy explain", "policy new", "policy render", "policy simulate",
+    "profile list", "profile review", "luks add-passphrase", "luks check-root", "luks descriptor",
     "luks list", "luks predict", "luks set-descriptor", "luks unbind", "luks unlock",
     # These are for a team that does not exist yet, or apply a request that has passed the gate.
     "team init", "team found", "constellation init", "team apply",
@@ -95,7 +95,7 @@ OTHERS = {
     "constellation add", "constellation remove", "constellation update", "constellation recover",
     "constellation confirm", "key hand-over", "luks hand-over", "luks reshare",
     # These need what only a refused command makes, or make the same call as one.
-    "profile revoke", "kv restore", "luks bind", "luks stage",
+    "profile revoke", "kv restore", "luks bind",
 }
 
 
@@ -127,14 +127,14 @@ def prepare():
     f.write("shop.profile", f.must("sim", "measure", "--as", "shop", "--", "/bin/true").stdout)
     f.write("logins.json", b'{"pleiad_logins": 2, "agents": "agents", "policies": {}, "mounts": {}}')
     subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", "key.pem"], cwd=work, check=True)
-    policy = f.json("policy", "show", "--key", "signer")[0]["policy"]
+    policy = f.json("policy", "render", "--key", "signer")[0]["policy"]
     policy["lifecycle"]["expires"] = "2999-01-01T00:00:00Z"
     f.write("narrower.json", json.dumps(policy).encode())
 
 
 def state():
     status = status_of(f)
-    return serial(f), status["items"], status["unaccounted"], f.json("policy", "show", "--key", "signer")[0]["policy"]
+    return serial(f), status["items"], status["unaccounted"], f.json("policy", "render", "--key", "signer")[0]["policy"]
 
 
 def check_agent():

@@ -25,7 +25,7 @@ POLICY = "--policy", "home/policies/transit.json"
 def write_names(place):
     create = "key", "create", "--type", "ed25519", "--replicas", "1", "--name"
     f.must(*create, "own-" + place, *AGENT, *POLICY)
-    document = f.json("policy", "show", "--key", "own-" + place)[0]["policy"]
+    document = f.json("policy", "render", "--key", "own-" + place)[0]["policy"]
     document["principals"]["clients"]["agents"]["group"] = "creators"
     for guard in document["mutability"].keys() - {"narrow", "transfer"}:
         document["mutability"][guard] = {"by": ["owner/*"]}

@@ -63,7 +63,7 @@ def test():
     f.must("join", os.path.join(LATER, "invitation.json"), "--dir", "joined", "--identity", "home/identity.pem")
     done = f.run("key", "recover", "--key", "early-secret", "--dir", "joined")
     ok("the invitation leads to the same keys", done.stdout == b"early", done.stderr)
-    done = f.run("approval", "verify", os.path.join(LATER, "request.json"), "--dir", "none")
+    done = f.run("approval", "show", os.path.join(LATER, "request.json"), "--dir", "none")
     ok("the request for a roster is shown", b"Add ben" in done.stdout and b"team/ann" in done.stdout, done.stderr)
 
 

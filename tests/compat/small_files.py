@@ -9,7 +9,7 @@ again. These commands made them:
     openpgp.asc           key public --format openpgp, of an Ed25519 key imported from SEED
     age-identity          key public --format age-identity, of an X25519 key imported from SEED, in WRITTEN_IN
     message.age           age, to that key
-    config.json           vault config --with: post_quantum, log_days 30 and archive_days 7
+    config.json           a successor with post_quantum, log_days 30 and archive_days 7
     constellation.json    constellation add --tcb OutOfDate, in a folder of its own
 
 0.2.0/min-tcb/constellation.json is from commit 553cf99c: constellation add --min-tcb tcb_snp=2.
@@ -46,7 +46,7 @@ def folder():
         shutil.copy(stored(name), "home")
     f.must("dev", "up")
     lost, vaults = read("home/dropped").split()[1], [line[:64] for line in read("home/vaults").split()]
-    successors = f.json("vault-list", "show")["statement"]["successors"]
+    successors = f.json("vault", "list", "--signed")["statement"]["successors"]
     ok("dropped makes a new vault the successor of the lost one",
        len(vaults) == 2 and successors == [{"from": lost, "to": vaults[1]}], vaults, successors)
     for kind in "ed25519", "x25519":
@@ -58,7 +58,7 @@ def folder():
 def review(profile):
     f.must("profile", "stage", "--key", "mac", "--vault", "--name", "next", profile)
     done = f.run("profile", "promote", "--key", "mac", "--reviewed", stored("review.json"), "next")
-    policy = f.json("policy", "show", "--key", "mac")[0]["policy"]
+    policy = f.json("policy", "render", "--key", "mac")[0]["policy"]
     ok("the review promotes its profile", done.returncode == 0 and "next" in policy["vault_profiles"], done.stderr)
 
 

@@ -11,6 +11,8 @@ from released import Commands, Folder, secret
 from harness.e2e_scene import ok, play, work
 
 YEAR = 365 * 86400
+# The fixture names the commands of its own release.
+SUCCESSORS = {("policy", "show"): ("policy", "render"), ("approval", "verify"): ("approval", "show")}
 # For these commands only the fields and their types are compared: the values describe running processes.
 FIELDS_ONLY = (["dev", "status"], ["vault", "list"], ["vault", "status"])
 # Likewise for these fields: a receipt ends with the newest checkpoint.
@@ -62,7 +64,8 @@ def same_outputs():
     ok("the comparison notices a lost field, element and value",
        len(losses({"a": 1, "b": [2], "c": 3}, {"b": [], "c": 4, "d": 5}, True)) == 3)
     for command, old in f.manifest["outputs"]:
-        lost = losses(old, f.json(*command), command not in FIELDS_ONLY)
+        today = SUCCESSORS.get(tuple(command[:2]), command[:2])
+        lost = losses(old, f.json(*today, *command[2:]), command not in FIELDS_ONLY)
         ok(f"`{' '.join(command)}` prints what it did", not lost, *lost[:10])
 
 

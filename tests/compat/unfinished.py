@@ -40,7 +40,7 @@ def states(c, name):
 
 def has_new_rule(c, name):
     """Whether each vault has the changed policy."""
-    return [v["policy"]["operations"][0]["id"] == NEW_RULE for v in c.json("policy", "show", "--key", name)]
+    return [v["policy"]["operations"][0]["id"] == NEW_RULE for v in c.json("policy", "render", "--key", name)]
 
 
 def files(c, *suffixes):
@@ -48,7 +48,7 @@ def files(c, *suffixes):
 
 
 def change_policy(c, name):
-    shown = json.loads(c.run("policy", "show", "--key", name, "--json").stdout)
+    shown = json.loads(c.run("policy", "render", "--key", name, "--json").stdout)
     policy = next(v["policy"] for v in shown if "policy" in v)
     policy["operations"][0]["id"] = NEW_RULE
     c.write("policy.json", json.dumps(policy).encode())

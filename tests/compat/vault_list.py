@@ -20,14 +20,14 @@ def test():
     shutil.copy(os.path.join(STORED, "vault-list.json"), f.path("home"))
     stored = json.loads(f.read("home/vault-list.json"))["statement"]
     f.must("dev", "up")
-    current = f.json("vault-list", "show", "--anchor", "anchor.json")["statement"]
+    current = f.json("vault", "list", "--signed", "--anchor", "anchor.json")["statement"]
     kept = all(current[m] == stored[m] for m in ("successors", "not_after"))
     ok("the list for this build continues the stored one", current["serial"] >= stored["serial"] and kept, current)
     done = f.run("key", "recover", *f.key("early-plain"))
     ok("the anchor opens a key of the release", done.stdout == secret("early-plain"), done.stderr)
     f.must("vault-list", "sign", "--days", "1")
     f.set_age(2 * 86400)
-    done = f.run("vault-list", "show", "--anchor", "anchor.json")
+    done = f.run("vault", "list", "--signed", "--anchor", "anchor.json")
     ok("an expired list is refused", b"VAULT_LIST_OLD" in done.stderr, done.stderr)
 
     shutil.copy(os.path.join(STORED, "constellation.json"), f.path("home"))

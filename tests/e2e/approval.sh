@@ -37,7 +37,7 @@ ok "nothing came out" none
 
 ok "he asks, for a connection key that is made" run 0 ask --out ask.json
 ok "a file that is there stays" run 1 ask --out ask.json
-ok "looked at" run 0 "$PLEIAD" approval verify --json ask.json
+ok "looked at" run 0 "$PLEIAD" approval show --json ask.json
 ok "it is for four vaults, and approved by nobody" json 'len(d["vaults"]) == 4 and d["approvals"] == [] and d["state"] == "asked" and "export this key by rule boot, with-two" in d["display"]'
 ok "alice, who has files only, reads and signs" run 0 sign ask.json alice.pem alice.json --details
 ok "she was shown what it is and the policy" says 'export this key by rule boot, with-two'
@@ -59,7 +59,7 @@ ok "each vault says so" says 'all 4 vaults: .*DENIED'
 ok "a stranger signs too" run 0 sign alice.json eve.pem eve.json
 ok "which counts for nobody" run 1 key recover --approval eve.json
 ok "bob signs" run 0 sign alice.json bob.pem both.json
-ok "the folder is listed" run 0 "$PLEIAD" approval list --json .
+ok "the folder is listed" run 0 "$PLEIAD" approval show --json .
 ok "with what each is for" json 'sorted((f["file"], len(f["approvals"])) for f in d) == [("alice.json", 1), ("ask.json", 0), ("both.json", 2), ("eve.json", 2)]'
 openssl ecparam -name prime256v1 -genkey -noout 2>/dev/null | openssl pkcs8 -topk8 -nocrypt -out other.pem
 ok "a stick asked for whom the policy has no passkey of" run 1 "$PLEIAD" approval sign ask.json --fido2 managers/alice --yes
@@ -102,7 +102,7 @@ ok "bob agrees" run 0 sign del.json bob.pem del1.json
 ok "the deletion is done at all four" run 0 key delete --approval del1.json
 
 sed 's/"op":"delete"/"op":"export"/' del1.json > bad.json
-ok "a file that says other than its statement does not hold" run 1 "$PLEIAD" approval verify bad.json
+ok "a file that says other than its statement does not hold" run 1 "$PLEIAD" approval show bad.json
 python3 - << 'END'
 import json
 f = json.load(open("ask.json"))
@@ -123,6 +123,6 @@ for file in steers turns; do
 done
 ok "a target that the file does not show is found" run 1 sign hidden.json bob.pem x.json
 ok "and named" says APPROVAL_FILE
-ok "so is an approval that proves nothing" run 1 "$PLEIAD" approval verify forged.json
+ok "so is an approval that proves nothing" run 1 "$PLEIAD" approval show forged.json
 ok "and named" says SIGNATURE
 finish

@@ -4,7 +4,7 @@ the same machine takes over what its owners let be in backups: frozen, until the
 import json, os, shutil, signal, subprocess
 
 import vaultd
-from members import CONFIG, Member, Running, all_go_over, birth, config, run
+from members import CONFIG, Member, Running, all_go_over, birth, next_config, run
 from scene import event, free_port, ok, path
 from vaultd import Client
 
@@ -47,12 +47,6 @@ def backup(folder, copy):
     return subprocess.run([vaultd.PLEIAD, "vault", "backup", folder, copy], capture_output=True, text=True)
 
 
-def next_document(heir, others, log, backups, file):
-    with open(path("with.json"), "w") as f:
-        json.dump({"backups": backups}, f)
-    return config([heir, *others], "--replaces", path("config.json"), "--retire", log, "--with", path("with.json"), "--out", path(file))
-
-
 def older_than_named(a, heir):
     """Whoever starts the vault on an older copy makes its log longer, though it serves nobody."""
     for _ in range(3):
@@ -75,9 +69,11 @@ def test(members):
     heir.start(None)
     ok("another vault is started", heir.now.serves(), heir.now.text())
     backups = [{"log": log, **head}]
-    made = config([heir, *others], "--replaces", path("config.json"), "--with", path("with.json"), "--out", path("no.json")) \
-        if next_document(heir, others, log, backups, "next.json").returncode == 0 else None
-    ok("only of a vault that is retired", made and made.returncode == 1 and "CONFIG_BACKUP" in made.stderr, made)
+    next_config("config.json", "next.json", {"backups": backups}, retire=[log], joining=[heir])
+    next_config("config.json", "no.json", {"backups": backups})
+    others[0].stop()
+    refusal = others[0].start(path("no.json"))
+    ok("only of a vault that is retired", refusal.has_said("CONFIG_BACKUP") and others[0].stop() == 1, refusal.text())
     ok("the others go over", all_go_over(others, path("next.json")), *[m.now.text() for m in others])
     heir.stop()
 

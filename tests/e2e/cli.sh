@@ -49,7 +49,7 @@ sed -i -e '/^\.Ss pleiad team remove/,/^\.Ss/{/^\.It Fl -group/d}' \
 sed -i 's/^It takes the options of$/It resembles/' "$work/man/pleiad-luks.1"
 ok "pages that differ from the tables are refused" run 1 "${compare_options[@]}" "$work/man"
 ok "for an option that is not described" says 'does not describe --group of .pleiad team remove'
-ok "for one whose link is gone" says 'does not describe --kernel of .pleiad luks stage'
+ok "for one whose link is gone" says 'does not describe --[a-z-]* of .pleiad luks '
 ok "for an option that the verb lacks" says 'describes --role, which is no option of .pleiad team resume'
 ok "for one that no verb has" says 'pleiad-team.1 describes --gone, which is no option of its commands'
 ok "for a verb that does not exist" says 'describes .pleiad team invites., which does not exist'

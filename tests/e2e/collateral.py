@@ -91,7 +91,7 @@ def fetch(folder, *args, url=None):
 
 
 def preview(*args):
-    return run("collateral", "preview", "--url", f"http://127.0.0.1:{server.server_port}", *args)
+    return run("collateral", "fetch", "--preview", "--url", f"http://127.0.0.1:{server.server_port}", *args)
 
 
 def verify(evidence, folder, at, *args):

@@ -4,7 +4,7 @@ older copy of itself, or vouches for one of another."""
 import hashlib, os, shutil, signal, subprocess, time
 
 import vaultd
-from members import CONFIG, Running, config, make_keys, operator, run
+from members import CONFIG, Running, first_config, make_keys, run
 from scene import event, ok, path, until
 from vaultd import Client
 
@@ -19,21 +19,6 @@ def kept(witness, of):
     return curl(f"https://{witness.at}/witness/{page}/checkpoint")
 
 
-def no_place(members):
-    """Whoever runs something else, or a vault that was made for him, gets no place among these by asking for one."""
-    def refused(what, code, *start, more=(), **how):
-        other = vaultd.Vault(members[0].machine, path(what), *start, **how)
-        at = other.url.split("/")[2]
-        got = config(members[:3], at, *more)
-        ok(f"{what} gets no place", got.returncode == 1 and f"[{code}]" in got.stderr and at in got.stderr, got.stderr)
-        other.end(signal.SIGTERM)
-    refused("a vault that was made for somebody else", "CONFIG_OPERATOR", None, "--operator", "0" * 64)
-    refused("one that was born for him", "CONFIG_OPERATOR", Client("somebody").config, more=("--replaces", CONFIG))
-    refused("another program", "CONFIG_PROGRAM", None, "--operator", operator(), build="vault-2")
-    got = config(members, "--measurement", "0" * 64)
-    ok("none does that is no build that was named", got.returncode == 1 and "[CONFIG_PROGRAM]" in got.stderr, got.stderr)
-
-
 def birth(members):
     """Each shows its keys before it has a configuration: one document is made of them."""
     for m in members:
@@ -41,12 +26,7 @@ def birth(members):
     ok("unborn vaults show who they are", all([m.now.serves() for m in members]), *[m.now.text() for m in members])
     for m in members:
         m.log_key = event(m.now.text(), "ready")["log_key"]
-    made = config(members, "--out", CONFIG)
-    ok("their configuration says what its witnesses can do", made.returncode == 0 and
-       "4 vaults; the log of each has 3 witnesses, 2 must cosign, 0 may lie, 1 may be down" in made.stderr, made.stderr)
-    refused = config(members, "--liars", "2")
-    ok("three witnesses of which two may lie are refused", refused.returncode == 1 and "QUORUM" in refused.stderr, refused.stderr)
-    no_place(members)
+    first_config(members)
     for m in members:
         m.stop()
 

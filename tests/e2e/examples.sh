@@ -13,7 +13,7 @@ example() { # EXIT NOUN VERB
 }
 same() { cmp secret "$1"; }
 
-ok "share split" example 0 share split
+"$source/tests/harness/share_files.py" shares 3 5 < secret
 mv secret kept && ok "share combine" example 0 share combine
 ok "gives the secret back" same kept
 ok "dev up" example 0 dev up
@@ -31,6 +31,6 @@ for verb in create public rotate; do ok "key $verb" example 0 key "$verb"; done
 pleiad sim run --as billing --measured anchor.json -- pleiad key split --name backup --generate 32 \
     --grant grant.json --anchor anchor.json --descriptor backup.key
 ok "luks format" example 0 luks format
-ok "policy show" example 0 policy show
+ok "policy render" example 0 policy render
 ok "audit read" example 0 audit read
 finish

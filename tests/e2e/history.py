@@ -161,16 +161,16 @@ def set_back(name, ident):
 
 def asks_again():
     """The key's own policy answers as it did; one without the owner's rule does not let him have what he had."""
-    same = asked("policy what-if own.json --as owner", "whole")
+    same = asked("policy simulate own.json --as owner", "whole")
     ok("the same policy answers the same", same[0] == 0 and re.match("all [0-9]+ requests would have the same result", same[1]), same)
-    other = asked("policy what-if --json --as owner", "whole", os.path.join(SOURCE, "tests", "e2e", "disk.json"))
+    other = asked("policy simulate --json --as owner", "whole", os.path.join(SOURCE, "tests", "e2e", "disk.json"))
     now = [(g["now"], g["op"], g["principals"]) for g in json.loads(other[1] or "[]")]
     ok("another policy says whom it would refuse", other[0] == 1 and now == [("deny", "export", "owner/me")], other)
     policy = json.load(open(path("own.json")))
     for rule in policy["operations"]:
         rule["when"] = {"step_up": {"fresh_for": "15m"}}
     json.dump(policy, open(path("confirmed.json"), "w"))
-    other = asked("policy what-if confirmed.json --as owner", "whole")
+    other = asked("policy simulate confirmed.json --as owner", "whole")
     ok("a plain key cannot confirm a request", other[0] == 1 and re.search("REFUSED +export", other[1]), other)
 
 

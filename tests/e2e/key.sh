@@ -14,16 +14,16 @@ ok "the list" run 0 "$PLEIAD" vault list
 ok "has three vaults" test "$(grep -cE '^[0-9a-f]{64} ' "$work/out")" = 3
 ok "as JSON" run 0 "$PLEIAD" vault list --json
 ok "which parses" python3 -c 'import json,sys; assert len(json.load(open(sys.argv[1]))) == 3' "$work/out"
-ok "each one's evidence verifies" run 0 "$PLEIAD" vault verify --config "$PLEIAD_HOME/config.json"
+ok "each one's evidence verifies" run 0 "$PLEIAD" vault status --config "$PLEIAD_HOME/config.json"
 ok "and says what it is" prints 'sim-sgx'
 "$PLEIAD" dev up --sole-owner --dir other --vaults 1 > /dev/null 2>&1
 mkdir -m 700 listed && cp -r "$PLEIAD_HOME"/authority "$PLEIAD_HOME"/vaults* listed
 sed -i 's/^[0-9a-f]\{8\}/00000000/' listed/vaults
-ok "nor is a vault taken for another that is listed there" run 1 "$PLEIAD" vault verify --dir listed
+ok "nor is a vault taken for another that is listed there" run 1 "$PLEIAD" vault status --dir listed
 ok "and that is said" says VAULT_OTHER
-ok "another configuration is noticed" run 1 "$PLEIAD" vault verify --config other/config.json
+ok "another configuration is noticed" run 1 "$PLEIAD" vault status --config other/config.json
 ok "by name" says 'VAULT_CONFIG'
-ok "vaults of another authority do not verify" run 1 "$PLEIAD" vault verify "$(sed 's/.*@//' other/vaults)"
+ok "vaults of another authority do not verify" run 1 "$PLEIAD" vault status "$(sed 's/.*@//' other/vaults)"
 "$PLEIAD" dev down --dir other > /dev/null 2>&1
 
 ok "anchor" into anchor.json "$PLEIAD" identity anchor

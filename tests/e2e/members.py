@@ -1,7 +1,8 @@
 """Vaults that are each other's witnesses, each on a machine of its own: started, stopped, set back, copied."""
-import json, os, shutil, signal, subprocess
+import os, shutil, signal, subprocess
 
 import vaultd
+from harness import configuration
 from scene import event, free_port, ok, path, play, until
 from vaultd import Machine
 
@@ -65,24 +66,30 @@ def make_keys(member, client, n=1):
     return len(made) == n and all(status == 201 for status, _ in made)
 
 
-def config(members, *more):
-    return subprocess.run([PLEIAD, "vault", "config", *[m.at for m in members], *more], env=ENV, capture_output=True, text=True)
+def witness(member):
+    return configuration.witness(member.at, event(member.now.text(), "ready"))
+
+
+def first_config(members):
+    configuration.write(CONFIG, configuration.first(HOME, [witness(m) for m in members]), HOME)
 
 
 def birth(members):
     for m in members:
         m.start(None)
-    ok("vaults are born", all([m.now.serves() for m in members]) and config(members, "--out", CONFIG).returncode == 0)
+    ok("vaults are born", all([m.now.serves() for m in members]))
+    first_config(members)
     for m in members:
         m.stop()
         m.start()
     ok("and serve", all([m.now.serves() for m in members]), *[m.now.text() for m in members])
 
 
-def next_config(old, new, changes, *more):
-    with open(path("changes.json"), "w") as f:
-        json.dump(changes, f)
-    return config([], "--replaces", path(old), "--with", path("changes.json"), "--out", path(new), *more)
+def next_config(old, new, changes, signers=(HOME,), retire=(), joining=()):
+    was = configuration.load(path(old))
+    if retire:
+        changes = {**changes, **configuration.retiring(was, retire, [witness(m) for m in joining])}
+    configuration.write(path(new), configuration.successor(was, changes), *signers)
 
 
 def all_go_over(members, file):

@@ -3,6 +3,8 @@
 bash = find_program('bash')
 e2e_env = {'PLEIAD': pleiad.full_path()}
 test('cli', bash, args: files('cli.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'manual'], protocol: 'tap')
+test('removed_commands', find_program('removed_commands.py'), env: e2e_env, depends: pleiad, suite: ['e2e', 'manual'],
+  protocol: 'tap')
 test('share_cli', bash, args: files('share.sh'), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
 test('folder_parents', bash, args: files('parents.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap')

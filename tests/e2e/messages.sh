@@ -61,8 +61,8 @@ ok "an unsigned request" fails "release: nobody has signed approval 1 yet; ${res
 ok "an approval for another file" fails "release: the approval ${rest}is for another file$rest; request one $rest" "${sign[@]}" --approval ann.json two
 
 # Policies.
-pleiad policy show --key plain --json > shown.json
-ok "the output of policy show as a policy" fails "shown.json: this is a list, $rest; extract one with .jq $rest" policy set --key plain --yes shown.json
+pleiad policy render --key plain --json > shown.json
+ok "the output of policy render as a policy" fails "shown.json: this is a list, $rest; extract one with .jq $rest" policy set --key plain --yes shown.json
 python3 -c 'import json; print(json.dumps(json.load(open("shown.json"))[0]["policy"]))' |
     sed 's/"replicas": 4/&, "unwitnessed_max": 0/' > extracted.json # each signature will need witnesses
 ok "that remedy works" run 0 pleiad policy set --key plain --yes extracted.json

@@ -36,8 +36,8 @@ ok "the library checks it too" warns open sign --key any --dir open/inner/home l
 ok "a link is followed" warns open constellation init --dir bad
 ok "also through a directory that has only another link" warns open constellation init --dir chain
 ok "an anchor's directory is checked" warns open sign --key any --dir good --anchor open/anchor.json loose.json
-ok "so is its file" warns loose.json vault-list show --dir good --anchor loose.json
-ok "a loop of links ends" run 1 "$PLEIAD" vault-list show --dir good --anchor loop
+ok "so is its file" warns loose.json vault list --signed --dir good --anchor loose.json
+ok "a loop of links ends" run 1 "$PLEIAD" vault list --signed --dir good --anchor loop
 ok "a link between safe directories is accepted" quiet good
 ok "so is a sticky directory" quiet sticky/home
 chmod 777 safe/home
@@ -59,7 +59,7 @@ if unshare -m true 2> /dev/null; then
 fi
 ln -s home sticky/link
 chown -h 54321 sticky/link
-ok "another user's link in a sticky directory is named" warns link vault-list show --dir sticky/home --anchor sticky/link
+ok "another user's link in a sticky directory is named" warns link vault list --signed --dir sticky/home --anchor sticky/link
 chgrp users group
 ok "so is a shared group's directory" warns group constellation init --dir group/home
 chgrp 54321 group

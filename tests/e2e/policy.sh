@@ -15,7 +15,7 @@ sys.exit(subprocess.run(sys.argv[1:], stdin=its).returncode)' "$@"; }
 misses() { away STOP "$1"; run 3 set_to "$2" --yes --deadline 1500; local is=$?; away CONT "$1"; return $is; }
 resume() { typed "$PLEIAD" policy set --resume --anchor anchor.json --descriptor paper.key "$@"; }
 away() { local i; for i in "${@:2}"; do kill "-$1" "$(cut -d' ' -f1 "$PLEIAD_HOME/run/vault-$i.pid")"; done; }
-show() { run 0 "$PLEIAD" policy show --json --anchor anchor.json --descriptor paper.key; }
+show() { run 0 "$PLEIAD" policy render --json --anchor anchor.json --descriptor paper.key; }
 
 "$PLEIAD" dev up --sole-owner --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
@@ -41,7 +41,7 @@ ok "show" show
 ok "the first version everywhere, each with its own salt and owner" json 'len(d) == 3 and {v["version"] for v in d} == {1}
     and len({v["policy"]["salt"] for v in d}) == len({v["policy"]["principals"]["owner"]["me"]["spki_sha256"] for v in d}) == 3'
 seen=$(python3 -c "import json; print({v['seen'] for v in json.load(open('out'))}.pop())")
-ok "the same for people" run 0 "$PLEIAD" policy show --anchor anchor.json --descriptor paper.key
+ok "the same for people" run 0 "$PLEIAD" policy render --anchor anchor.json --descriptor paper.key
 ok "shows by what it is replaced, and no other" prints "later: --seen $seen"
 ok "without a word of assent nothing changes" run 1 set_to own2.json < /dev/null
 ok "what would change was shown" prints 'restricts   /operations/mine/allow'

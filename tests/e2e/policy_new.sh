@@ -8,7 +8,7 @@ trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 pleiad() { "$PLEIAD" "$@"; }
 fails() { run "$1" pleiad policy new "${@:3}" && says "$2" && test ! -s "$work/out"; }
 denied() { ! pleiad "$@" > denied.out 2> "$work/err" && says 'denied|DENIED' && test ! -s denied.out; }
-unchanged() { ! pleiad "$@" > /dev/null 2> "$work/err" && says 'denied|DENIED' && run 0 pleiad policy show --json --key release && prints at_least; }
+unchanged() { ! pleiad "$@" > /dev/null 2> "$work/err" && says 'denied|DENIED' && run 0 pleiad policy render --json --key release && prints at_least; }
 app() { pleiad sim run --as "$1" --measured anchor.json -- "$PLEIAD" "${@:2}" --anchor anchor.json; }
 
 pleiad dev up --sole-owner --vaults 2 > /dev/null

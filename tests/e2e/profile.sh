@@ -122,7 +122,7 @@ ok "and said to be" says STAGED_NONE
 # Somebody changes the policy between the review and the promotion.
 ok "proposed anew" run 0 stage v1
 v1=$(id v1) was=$(seen disk.key "$v1")
-"$PLEIAD" policy show --json --anchor anchor.json --descriptor disk.key | python3 -c 'import json, sys
+"$PLEIAD" policy render --json --anchor anchor.json --descriptor disk.key | python3 -c 'import json, sys
 policy = json.load(sys.stdin)[0]["policy"]
 policy["operations"].append({"id": "too", "allow": ["audit"], "to": ["apps/billing"]})
 json.dump(policy, open("more.json", "w"))'
@@ -153,7 +153,7 @@ ok "and has to wait itself" run 1 release promote --yes --seen "$(seen released.
 ok "for an hour" says 'only replaces `mrenclave`, 1 hour after both its proposal .* must be platforms/ci; wait until then'
 ok "the owner sees from when on it could" run 0 "$PLEIAD" profile review --anchor anchor.json --descriptor released.key billing-v2
 ok "at each vault" test "$(grep -c 'from 20.*, its proposer may promote it' out)" = 3
-"$PLEIAD" policy show --json --anchor anchor.json --descriptor released.key | python3 -c 'import json, sys
+"$PLEIAD" policy render --json --anchor anchor.json --descriptor released.key | python3 -c 'import json, sys
 policy = json.load(sys.stdin)[0]["policy"]
 policy["principals"]["platforms"]["eve"] = {"kind": "key", "spki_sha256": "ab" * 32}
 json.dump(policy, open("eve.json", "w"))'

@@ -82,7 +82,7 @@ def all_say(done, code):
 
 def ask(asker, name):
     pleiad("approval", "request", "--identity", asker.key, "--anchor", "anchor.json", "--descriptor", "key", "--minutes", "50", "--out", name)
-    shown = pleiad("approval", "nonce", name)
+    shown = pleiad("approval", "show", "--details", name)
     return json.load(open(path(name)))["statement"], shown
 
 
@@ -123,8 +123,8 @@ def refused(asker, statement, tokens):
 def approvals(issuer, foreign, asker):
     statement, shown = ask(asker, "ask.json")
     nonce = b64u(hashlib.sha256(json.dumps(statement, separators=(",", ":"), sort_keys=True, ensure_ascii=False).encode()).digest())
-    ok("the nonce is the statement's digest", shown.stdout.decode() == nonce + "\n", shown.stdout)
-    ok("whoever asks for it reads what it is for", b"export this key by rule" in shown.stderr and b"managers/alice" in shown.stderr, shown.stderr)
+    ok("the nonce is the statement's digest", f"\nnonce      {nonce}\n" in shown.stdout.decode(), shown.stdout)
+    ok("whoever asks for it reads what it is for", b"export this key by rule" in shown.stdout and b"managers/alice" in shown.stdout, shown.stdout)
     refused(asker, statement, list(forged(issuer, foreign, nonce)))
 
     save("late.jwt", issuer.token(sub="alice", nonce=b64u(bytes(32))))
@@ -135,7 +135,7 @@ def approvals(issuer, foreign, asker):
     again = run("approval", "sign", "alice.json", "--token", "alice.jwt", "--yes")
     ok("one twice stands there once: anybody may have written the first",
        again.returncode == 0 and len(json.loads(again.stdout)["approvals"]) == 1, again.stderr)
-    seen = json.loads(pleiad("approval", "verify", "--json", "alice.json").stdout)
+    seen = json.loads(pleiad("approval", "show", "--json", "alice.json").stdout)
     by = seen["approvals"][0]
     ok("the file says whose token it is, and claims no more", (seen["state"], by["form"], by["iss"], by["sub"]) == ("claimed", "oidc", ISS, "alice"), seen)
 
@@ -153,7 +153,7 @@ def approvals(issuer, foreign, asker):
 def certified(client):
     """A key with a certificate behind it, and what tokens say of that."""
     key = client.key
-    pem = pleiad("identity", "certificate", "--identity", key).stdout
+    pem = pleiad("identity", "show", "--certificate", "--identity", key).stdout
     open(key, "ab").write(pem)
     der = subprocess.run(["openssl", "x509", "-outform", "DER"], input=pem, check=True, capture_output=True).stdout
     return key, {"x5t#S256": b64u(hashlib.sha256(der).digest())}
@@ -191,7 +191,7 @@ def looking(issuer):
     who = ("--as", "app", "--token", "carol.jwt", "--anchor", "anchor.json", "--descriptor", "key")
     got = run("key", "status", *who)
     ok("carol's bare token lets her look", got.returncode == 0 and got.stdout.count(b"active") == 4, got.stderr)
-    got = run("policy", "show", "--json", *who)
+    got = run("policy", "render", "--json", *who)
     ok("and read the policy", got.returncode == 0 and got.stdout.count(b'"sub":"carol"') == 4, got.stderr)
     got = recover("--token", "carol.jwt")
     ok("no more", got.returncode == 1 and not got.stdout, got.stderr)

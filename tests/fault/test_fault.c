@@ -3,6 +3,7 @@
 #include "fault.h"
 #include "platform/platform.h"
 #include "shamir/shamir.h"
+#include "shamir/shamir.h"
 #include "tools/tool.h"
 
 #include <dirent.h>
@@ -194,8 +195,6 @@ static int run(const struct command *c, bool *hit)
     return code;
 }
 
-static const char *const split_words[] = {"pleiad", "share", "split",     "-k",     "2",
-                                          "-n",     "3",     "--out-dir", "shares", NULL};
 static const char *const combine_words[] = {
     "pleiad", "share", "combine", "shares/share-3.share", "shares/share-1.share", NULL};
 
@@ -207,30 +206,34 @@ static void check_whole(const char *path, const char *want)
     pl_wr_free(&w);
 }
 
-TEST(share_split_makes_all_files_or_none)
+/* The slope of these shares is zero, so each has the packed secret as its y. */
+static void write_shares(struct pl_span secret)
 {
-    struct command c = {split_words, "secret", "out", 1};
-    enter();
-    CHECK_OK(pl_file_write("secret", PL_LIT("a secret"), 0600, PL_FILE_NEW));
-    for (bool hit = true; hit && c.k < 500; c.k++) {
-        CHECK(run(&c, &hit) == (hit ? TOOL_REFUSED : TOOL_DONE));
-        unsigned files = empty("shares");
-        if (!CHECK(files == (hit ? 0 : 3)))
-            printf("# %u files after call %u failed\n", files, c.k);
-        rmdir("shares");
+    static const uint8_t mac_key[PL_MAC_KEY_BYTES];
+    const struct pl_split split = {.k = 2, .n = 3};
+    uint8_t packed[96];
+    struct pl_crypto *crypto;
+    CHECK_OK(pl_crypto_new(&crypto));
+    CHECK(pl_packed_bytes(secret.n) == sizeof(packed) && mkdir("shares", 0700) == 0);
+    CHECK_OK(pl_pack(crypto, packed, &split, secret, mac_key));
+    pl_crypto_free(crypto);
+    for (uint8_t x = 1; x <= split.n; x++) {
+        struct pl_wr w = pl_wr_heap(4096);
+        char path[32];
+        pl_wr_share_head(&w, &split, x);
+        pl_wr_bytes(&w, PL_ARR(packed));
+        snprintf(path, sizeof(path), "shares/share-%u.share", x);
+        CHECK_OK(pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_NEW));
+        pl_wr_free(&w);
     }
-    CHECK(c.k > 40 && c.k < 500);
-    leave();
 }
 
 TEST(share_combine_gives_the_secret_or_nothing)
 {
-    struct command split = {split_words, "secret", "out", 0},
-                   c = {combine_words, "/dev/null", "out", 1};
+    struct command c = {combine_words, "/dev/null", "out", 1};
     bool hit;
     enter();
-    CHECK_OK(pl_file_write("secret", PL_LIT("a secret"), 0600, PL_FILE_NEW));
-    CHECK(run(&split, &hit) == TOOL_DONE);
+    write_shares(PL_LIT("a secret"));
     for (hit = true; hit && c.k < 500; c.k++) {
         CHECK(run(&c, &hit) == (hit ? TOOL_REFUSED : TOOL_DONE));
         check_whole("out", hit ? "" : "a secret");

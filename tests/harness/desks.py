@@ -53,7 +53,7 @@ def change(*args):
 
 
 def policy_of(name):
-    return json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+    return json.loads(pleiad('policy', 'render', '--key', name, '--json'))[0]['policy']
 
 
 def policy_file(document):

@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 
+from harness import configuration
 from harness.e2e_scene import WAIT_S, event, free_port, ok, path, until
 
 PLEIAD, VAULTD = os.environ["PLEIAD"], os.environ["VAULTD"]
@@ -95,6 +96,13 @@ class Vault:
            read(self.log))
 
 
+def configure(vaults):
+    """Writes config.json, under which these running vaults witness each other."""
+    shown = {v.endpoint: json.loads(desk.must("vault", "status", "--json", v.endpoint)) for v in vaults}
+    listed = [configuration.witness(endpoint, status["evidence"]) for endpoint, status in shown.items()]
+    configuration.write(path("config.json"), configuration.first(path("home"), listed), path("home"))
+
+
 def initialise(vaults, *options):
     """Starts new vaults, signs one configuration for them, restarts them under it, and writes anchor.json."""
     desk.must("identity", "new")
@@ -103,7 +111,7 @@ def initialise(vaults, *options):
         if not vault.ready():
             raise RuntimeError(read(vault.log))
     write("home/vaults", "".join(f"{v.event('ready')['vault_id']}@{v.endpoint}\n" for v in vaults))
-    desk.must("vault", "config", "--out", "config.json")
+    configure(vaults)
     ok("the vaults exit cleanly on SIGTERM", all(stop(v.process) == 0 for v in vaults))
     for vault in vaults:
         vault.start("--config", "config.json", "--advertise", vault.endpoint, *options)

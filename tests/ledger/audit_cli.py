@@ -65,7 +65,7 @@ def good_log(tap, folder):
     want = audit.Log(folder)
     tap.check(code == 0 and (log['origin'].encode(), log['size'], log['root']) == (want.origin, want.size, want.root.hex())
               and log['entries_shown'], 'both find the same log without a fault', err)
-    code, out, err = pleiad('prove', folder, '364')
+    code, out, err = pleiad('receipt', folder, '364')
     tap.check(code == 0 and out == audit.read(folder, 'receipts/364.tlog-proof'), 'a receipt from tiles is the one of the log', err)
     try:
         want.receipt(out)
@@ -107,12 +107,12 @@ def behind_a_url(tap, work):
     server = daemon.Daemon([SERVE_LOG, f'{work}/good'], f'{work}/server.log')
     code, out, err = pleiad('verify', '--policy', f'{work}/good/policy', f'{server.url}/')
     tap.check(code == 0 and b'every entry' in out, 'a log behind a URL, and a server that asks for patience', err)
-    code, out, err = pleiad('prove', server.url, '364')
+    code, out, err = pleiad('receipt', server.url, '364')
     tap.check(out == audit.read(work, 'good/receipts/364.tlog-proof'), 'a receipt from there', err)
-    code, _, err = pleiad('prove', server.url + '/elsewhere', '364')
+    code, _, err = pleiad('receipt', server.url + '/elsewhere', '364')
     tap.check(code == 1 and 'checkpoint: ' in err, 'a URL without a log', err)
     tap.check(server.end() == 0, 'the server ends')
-    code, _, err = pleiad('prove', server.url, '364')
+    code, _, err = pleiad('receipt', server.url, '364')
     tap.check(code == 3, 'a URL without a server', err)
 
 

@@ -12,7 +12,7 @@ def substitute(life, thing, admin):
     """Other shares pose as an unfinished reshare, which the secret's user and their author try to finish."""
     team, admin = life.team, outsider(life, thing, admin)
     file = team.new_name('./other') + '.key'
-    document = json.loads(team.does(admin, 'policy', 'show', '--key', thing.key, '--json'))[0]['policy']
+    document = json.loads(team.does(admin, 'policy', 'render', '--key', thing.key, '--json'))[0]['policy']
     same = write('same.json', json.dumps(document))
     document['operations'].append({'id': 'extra', 'to': ['managers/admins'], 'allow': ['export']})
     team.does(admin, 'key', 'split', '--name', thing.name, '--descriptor', file,

@@ -50,9 +50,6 @@ PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
     tests/deployment/inventory/generations.py "$bin/pleiad"
 
 PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
-    tests/deployment/records/literal_builds.py "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad"
-
-PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
     tests/integrations/logins/older_agent.py "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad"
 
 ci/meson.py build gcc tests/client/pleiad-vaultd-witness > /dev/null

@@ -13,7 +13,7 @@ def rent(life, thing, admin):
     team = life.team
     old = next(host for host in on_hosts.victims(life, thing, len(team.hosts)) if not host.provider)
     new = Rented(team, admin)
-    evidence = json.loads(team.does(admin, 'vault', 'verify', '--json', new.endpoint))
+    evidence = json.loads(team.does(admin, 'vault', 'status', '--json', new.endpoint))['evidence']
     options = '--measurement', evidence['main_measurement']
     hosted = 1 + sum(bool(host.provider) for host in team.hosts)
     if hosted in OBJECTIONS:  # Without a second signature, the command changes nothing.

@@ -50,7 +50,7 @@ def approve(issuer, asker, account):
     name = issuer.host.split('.')[0] + '-' + account
     pleiad('approval', 'request', '--identity', asker.key, '--anchor', 'anchor.json', '--descriptor', 'key', '--minutes', '50',
            '--out', name + '.ask')
-    nonce = pleiad('approval', 'nonce', name + '.ask').stdout.decode().strip()
+    nonce = json.loads(pleiad('approval', 'show', '--json', name + '.ask').stdout)['challenge']
     save(name + '.jwt', issuer.sign_in(account, nonce))
     pleiad('approval', 'sign', name + '.ask', '--token', name + '.jwt', '--yes', '--out', name)
     return recover('--identity', asker.key, '--approval', name), name
@@ -77,7 +77,7 @@ def test():
 
 def program(issuers):
     key = Client('program').key
-    certificate = pleiad('identity', 'certificate', '--identity', key).stdout
+    certificate = pleiad('identity', 'show', '--certificate', '--identity', key).stdout
     with open(key, 'ab') as f:
         f.write(certificate)
     with open(path('key'), encoding='ascii') as f:

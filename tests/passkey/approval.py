@@ -72,7 +72,7 @@ def approvals(site):
     good = recover("paper", file, proof)
     with open("secret", "rb") as f:
         ok(good.returncode == 0 and good.stdout == f.read(), "alice's browser approves: the secret", good.stderr)
-    vaults = pleiad("approval", "verify", "--json", "approved.json")
+    vaults = pleiad("approval", "show", "--json", "approved.json")
     ok(b'"form":"passkey"' in vaults.stdout and b'"error":""' in vaults.stdout, "the file shows who approved", vaults.stdout)
     again = recover("paper", file, proof)
     ok(again.returncode == 1 and b"all 4 vaults: " in again.stderr and b"STATEMENT_SPENT" in again.stderr, "once, as each of four vaults says", again.stderr)

@@ -180,7 +180,7 @@ def honest():
     ok("has the vaults and their places", {k: e["endpoint"] for k, e in listed(r).items()} == ids, r.stdout)
     r = ran("for another kind of hardware", 0, "vault", "list", "--json", "--registry", url, "--tee", "sgx")
     ok("it has none", listed(r) == {} and json.loads(r.stdout)["other"] == 0, r.stdout)
-    ran("verify, by the registry's places", 0, "vault", "verify", "--registry", url, prints="root of trust")
+    ran("verify, by the registry's places", 0, "vault", "status", "--registry", url, prints="root of trust")
     r = ran("status of one", 0, "vault", "status", "--json", vaults()[0][1])
     s = json.loads(r.stdout)
     ok("tells state, time, log and program", s["status"]["state"] == "serving" and s["status"]["time"] == "host" and
@@ -330,7 +330,7 @@ def collateral():
         ok(daemon + ": a folder that does not fit is named", said(daemon, '"event":"collateral","what":'))
         with open(name, "wb") as f:
             f.write(good)
-    ran("what they had goes on", 0, "vault", "verify", "--registry", url)
+    ran("what they had goes on", 0, "vault", "status", "--registry", url)
     os.kill(pid("machine-3"), signal.SIGTERM)
     machine = subprocess.Popen([SIMD, "--dir", os.path.join(home, "machine-3"), "--authority",
                                 os.path.join(home, "authority"), "--revoked"], stderr=subprocess.DEVNULL)

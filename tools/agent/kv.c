@@ -113,8 +113,9 @@ static pl_err follow_secret(bool *out_exists, struct command *c)
 
 static pl_err no_secret(void)
 {
-    return agent_explain(PL_FAIL(NAME_UNKNOWN),
-                         "there is no such secret or version; `pleiad kv list` shows the paths");
+    return agent_explain(
+        PL_FAIL(NAME_UNKNOWN),
+        "there is no such secret or version; `pleiad kv get MOUNT/` shows the paths");
 }
 
 /* ---- get and list ---------------------------------------------------------------------------- */
@@ -190,6 +191,13 @@ static pl_err list(struct command *c)
     if (with_state && pl_hsm_result_count(names) > with_state)
         tool_note(c->t, "only the first %zu names are marked if they are deleted", with_state);
     return PL_OK;
+}
+
+/* Returns whether the path is a mount's name, or ends in a slash. */
+static bool names_folder(const char *path)
+{
+    const char *slash = strrchr(path + strspn(path, "/"), '/');
+    return !slash || !slash[1];
 }
 
 /* ---- put and delete -------------------------------------------------------------------------- */
@@ -450,9 +458,11 @@ int tool_kv_run(struct tool *t)
         const char *word;
         bool takes_folder;
         pl_err (*run)(struct command *c);
-    } verbs[] = {{"get", false, get},         {"put", false, put},
-                 {"list", true, list},        {"delete", false, delete_secret},
-                 {"restore", false, restore}, {"migrate", true, migrate}};
+    } verbs[] = {{"get", false, get},
+                 {"put", false, put},
+                 {"delete", false, delete_secret},
+                 {"restore", false, restore},
+                 {"migrate", true, migrate}};
     struct command c PL_CLEANUP(command_free) = {
         .t = t,
         .x = {.http = &c.http, .mount = &c.mount, .data = pl_wr_heap(TRANSIT_RESPONSE_MAX)}};
@@ -460,6 +470,15 @@ int tool_kv_run(struct tool *t)
     struct pl_bytes policy;
     while (strcmp(verb->word, t->cmd->verb) != 0)
         verb++;
+    if (verb->run == get && names_folder(t->args[0])) {
+        static const struct verb listing = {"get", true, list};
+        if (tool_text(t, "field") || tool_text(t, "version"))
+            return tool_usage(t,
+                              "%s is a folder; --field and --version need a secret's path, such "
+                              "as secret/db",
+                              t->args[0]);
+        verb = &listing;
+    }
     const int code = tool_agent_policy(t, &policy, &c.policy, tool_nth_if_taken(t, "policy", 0));
     if (code >= 0)
         return code;

@@ -51,8 +51,6 @@ static const struct tool_opt put_opts[] = {
     {0},
 };
 
-static const struct tool_opt list_opts[] = {DEADLINE_OPT, TOOL_HOME_OPT, {0}};
-
 static const struct tool_opt delete_opts[] = {
     {.name = "all",
      .arg = TOOL_FLAG,
@@ -92,12 +90,10 @@ static const struct tool_opt restore_opts[] = {
 static const struct tool_opt migrate_opts[] = {POLICY_OPT, DEADLINE_OPT, TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_kv[] = {
-    {"get", "print a secret", "MOUNT/PATH", 1, 1, get_opts,
-     "pleiad kv get secret/db --field password", tool_kv_run},
+    {"get", "print a secret, or list a mount or a folder that ends in a slash", "MOUNT[/PATH]", 1,
+     1, get_opts, "pleiad kv get secret/db --field password", tool_kv_run},
     {"put", "store a new version of a secret", "MOUNT/PATH", 1, 1, put_opts,
      "pleiad kv put secret/db --in db.json", tool_kv_run},
-    {"list", "list the secrets and folders below a path", "MOUNT[/PATH]", 1, 1, list_opts,
-     "pleiad kv list secret", tool_kv_run},
     {"delete", "delete the current version of a secret, or all of it", "MOUNT/PATH", 1, 1,
      delete_opts, "pleiad kv delete secret/db --all", tool_kv_run},
     {"restore", "bring a secret back from a backup, as a new version", "MOUNT/PATH", 1, 1,

@@ -120,15 +120,48 @@ int tool_present_keys(struct tool *t, struct pl_approval *const *request, size_t
     return e == PL_OK ? tool_check_signers_pins(t, request, n) : tool_use_fail(t, subject, e);
 }
 
-int tool_show_folder(struct tool *t, const char *folder)
+static bool is_change_file(const char *folder, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {};
+    struct pl_approval *request = NULL;
+    char path[PATH_MAX];
+    if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path) ||
+        tool_read(&text, path, PL_APPROVAL_BYTES_MAX) != PL_OK ||
+        pl_approval_open(&request, text.p, text.n) != PL_OK)
+        return false;
+    const bool changes = is_change(request);
+    pl_approval_close(request);
+    return changes;
+}
+
+/* Returns whether the folder has changes of keys and no other requests, except for their templates.
+ */
+static bool is_batch(const char *folder)
+{
+    struct dirent **file = NULL;
+    const int n = scandir(folder, &file, tool_is_request_file, alphasort);
+    bool batch = n > 0;
+    for (int i = 0; i < n; i++) {
+        const bool has_templates = i > 0 && strcmp(file[i]->d_name, TOOL_ROSTER_REQUEST) == 0;
+        batch = batch && (has_templates || is_change_file(folder, file[i]->d_name));
+        free(file[i]);
+    }
+    free(file);
+    return batch;
+}
+
+int tool_summarise_folder(struct tool *t, const char *folder)
 {
     struct folder f PL_CLEANUP(folder_free) = {0};
-    if (t->json)
-        return tool_usage(t, "`pleiad approval list --json` prints a folder as JSON");
+    if (!is_batch(folder))
+        return TOOL_DONE;
     const int code = read_and_show(&f, t, folder, stdout);
-    if (code < 0 && f.keys < f.n)
+    if (code >= 0)
+        return code;
+    if (f.keys < f.n)
         tool_approval_show(stdout, f.request[f.keys]);
-    return code < 0 ? TOOL_DONE : code;
+    (void)putchar('\n');
+    return TOOL_DONE;
 }
 
 static pl_err sign_all(struct folder *f, struct tool *t, const char *folder, const char *key_name)

@@ -30,7 +30,8 @@ void tool_names_close(struct tool_names *names);
 
 /* folder.c: `pleiad approval sign FOLDER` and `show FOLDER`. They return the exit code. */
 int tool_sign_folder(struct tool *t, const char *folder, const char *key_name);
-int tool_show_folder(struct tool *t, const char *folder);
+/* Prints nothing unless the folder is one that could be signed as a whole. */
+int tool_summarise_folder(struct tool *t, const char *folder);
 /* The same checks and summary for n changes of keys that are in memory. Returns -1 to go on. */
 int tool_present_keys(struct tool *t, struct pl_approval *const *request, size_t n,
                       const char *subject);

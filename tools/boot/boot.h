@@ -102,14 +102,11 @@ void boot_request_end(struct boot_request *r, bool approved);
 /* Asks for a passphrase until it opens the disk, which is mapped unless `mapper` is NULL. */
 int boot_ask_passphrase(struct tool *t, const struct boot_disk *disk, const char *mapper);
 
-/* ---- The commands; predict.h has what predict and stage need besides. ---- */
+/* ---- The commands; predict.h has what predict needs besides. ---- */
 
-extern const struct tool_opt boot_unlock_opts[], boot_predict_opts[], boot_stage_opts[];
+extern const struct tool_opt boot_unlock_opts[], boot_predict_opts[];
 int boot_unlock_command(struct tool *t);
 int boot_predict_command(struct tool *t);
-int boot_stage_command(struct tool *t);
-extern const struct tool_opt boot_build_opts[]; /* pleiad tpm predict */
-int boot_build_command(struct tool *t);
 
 #define BOOT_DIR_OPT                                                                               \
     {                                                                                              \

@@ -1,4 +1,4 @@
-/* pleiad luks predict and stage: a kernel update that does not lock the machine out. */
+/* pleiad luks predict: a kernel update that does not lock the machine out. */
 #include "private/cleanup.h"
 #include "private/policy.h"
 #include "tools/boot/predict.h"
@@ -49,7 +49,7 @@ static void warn_of_devices(const struct tool *t, const struct boot_images *imag
     }
 }
 
-int boot_predict_command(struct tool *t)
+static int print_profile(struct tool *t)
 {
     struct boot_machine *m PL_CLEANUP(boot_machine_free) = NULL;
     struct proposal p PL_CLEANUP(proposal_free) = {.profile = pl_wr_heap(PROFILE_MAX)};
@@ -64,7 +64,7 @@ int boot_predict_command(struct tool *t)
     return e == PL_OK ? tool_deliver(t, (const char *)p.profile.p) : tool_fail(t, "profile", e);
 }
 
-int boot_build_command(struct tool *t)
+static int print_vault_build(struct tool *t)
 {
     uint8_t digest[PL_SHA256_BYTES];
     char hex[2 * sizeof(digest) + 1];
@@ -220,7 +220,7 @@ static int stage_all(const struct tool *t, const struct boot_machine *m, struct 
     return worst;
 }
 
-int boot_stage_command(struct tool *t)
+static int stage(struct tool *t)
 {
     struct boot_machine *m PL_CLEANUP(boot_machine_free) = NULL;
     struct proposal p PL_CLEANUP(proposal_free) = {.profile = pl_wr_heap(PROFILE_MAX),
@@ -241,45 +241,70 @@ int boot_stage_command(struct tool *t)
     return code >= 0 ? code : stage_all(t, m, &p);
 }
 
-/* clang-format off */
-#define NEXT_BOOT_OPTS                                                                             \
-    {.name = "entry", .arg = TOOL_FILE, .meta = "FILE",                                            \
-     .help = "the systemd-boot entry that will be booted (default: the default entry)"},           \
-    {.name = "uki", .arg = TOOL_FILE, .meta = "FILE",                                              \
-     .help = "the unified kernel image that will be booted"},                                      \
-    {.name = "grub-config", .arg = TOOL_FILE, .meta = "FILE",                                      \
-     .help = "the grub.cfg whose default entry will be booted"},                                   \
-    {.name = "kernel", .arg = TOOL_FILE, .meta = "FILE",                                           \
-     .help = "the next kernel (default: the running one)"},                                        \
-    {.name = "initrd", .arg = TOOL_FILE, .meta = "FILE", .repeats = true,                          \
-     .help = "the next initramfs (default: that of this boot)"},                                   \
-    {.name = "cmdline", .arg = TOOL_TEXT, .meta = "TEXT",                                          \
-     .help = "the next /proc/cmdline, with its initrd= words (default: that of this boot)"},       \
-    {.name = "this-boot", .arg = TOOL_FLAG,                                                        \
-     .help = "repeat this boot, whatever its boot loader, instead of reading files"},              \
-    {.name = "event-log", .arg = TOOL_FILE, .meta = "FILE",                                        \
-     .help = "this boot's event log (default: the kernel's)"},                                     \
-    {.name = "root", .arg = TOOL_DIR, .meta = "DIR",                                               \
-     .help = "look for /boot, /efi and the EFI variables under this folder"}
-#define IMAGE_OPTS                                                                                 \
-    NEXT_BOOT_OPTS,                                                                                \
-    {.name = "any-machine", .arg = TOOL_FLAG,                                                      \
-     .help = "accept every enrolled machine that boots so, not only this one"},                    \
-    BOOT_DIR_OPT
-/* clang-format on */
+int boot_predict_command(struct tool *t)
+{
+    const bool for_vault = tool_flag(t, "vault");
+    if (tool_flag(t, "stage")) {
+        if (for_vault || tool_text(t, "out"))
+            return tool_usage(t, "--stage excludes --vault and --out");
+        return stage(t);
+    }
+    if (t->n_args || tool_text(t, "app") || tool_text(t, "name") || tool_text(t, "note") ||
+        tool_text(t, "identity"))
+        return tool_usage(t, "NAME, --app, --name, --note and --identity go with --stage");
+    if (for_vault && (tool_flag(t, "any-machine") || tool_text(t, "dir")))
+        return tool_usage(t, "--vault excludes --any-machine and --dir");
+    return for_vault ? print_vault_build(t) : print_profile(t);
+}
 
 const struct tool_opt boot_predict_opts[] = {
-    IMAGE_OPTS,
+    {.name = "entry",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the systemd-boot entry that will be booted (default: the default entry)"},
+    {.name = "uki",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the unified kernel image that will be booted"},
+    {.name = "grub-config",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the grub.cfg whose default entry will be booted"},
+    {.name = "kernel",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the next kernel (default: the running one)"},
+    {.name = "initrd",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .repeats = true,
+     .help = "the next initramfs (default: that of this boot)"},
+    {.name = "cmdline",
+     .arg = TOOL_TEXT,
+     .meta = "TEXT",
+     .help = "the next /proc/cmdline, with its initrd= words (default: that of this boot)"},
+    {.name = "this-boot",
+     .arg = TOOL_FLAG,
+     .help = "repeat this boot, whatever its boot loader, instead of reading files"},
+    {.name = "event-log",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "this boot's event log (default: the kernel's)"},
+    {.name = "root",
+     .arg = TOOL_DIR,
+     .meta = "DIR",
+     .help = "look for /boot, /efi and the EFI variables under this folder"},
+    {.name = "any-machine",
+     .arg = TOOL_FLAG,
+     .help = "accept every enrolled machine that boots so, not only this one"},
+    BOOT_DIR_OPT,
+    {.name = "vault",
+     .arg = TOOL_FLAG,
+     .help = "predict the build of this machine's vault, instead of its disks' profile"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
-    {0},
-};
-const struct tool_opt boot_build_opts[] = {
-    NEXT_BOOT_OPTS,
-    {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
-    {0},
-};
-const struct tool_opt boot_stage_opts[] = {
-    IMAGE_OPTS,
+    {.name = "stage",
+     .arg = TOOL_FLAG,
+     .help = "propose the profile for the named disks of lukstab, or for all of them"},
     {.name = "app",
      .arg = TOOL_TEXT,
      .meta = "NAME",

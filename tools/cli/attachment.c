@@ -21,7 +21,6 @@ static const struct wanted {
     {"approve", "", "a request", KIND(REQUEST) | KIND(RESTORE)},
     {"approval", "show", "a request", KIND(REQUEST)},
     {"approval", "sign", "a request", KIND(REQUEST)},
-    {"approval", "verify", "a request", KIND(REQUEST)},
     {"team", "apply", "a request", KIND(REQUEST)},
     {"join", "", "an invitation", KIND(INVITATION) | KIND(RESTORE)},
     {"team", "add", "a reply or a public key", KIND(REPLY) | KIND(PUBLIC_KEY) | KIND(PRIVATE_KEY)},

@@ -62,7 +62,7 @@ void tool_completion_bash(void)
            "    done\n"
            "    while IFS= read -r name; do\n"
            "        [[ $name != \"$cur\"* ]] || COMPREPLY+=(\"$name\")\n"
-           "    done < <(pleiad completion names \"$1\" \"${dir[@]}\" 2> /dev/null)\n"
+           "    done < <(pleiad completion \"$1\" \"${dir[@]}\" 2> /dev/null)\n"
            "    [[ ${#COMPREPLY[@]} != 0 || ($1 != keys && $1 != principals) ]] ||\n"
            "        COMPREPLY=($(compgen -f -- \"$cur\"))\n}\n"
            "_pleiad()\n{\n"

@@ -73,5 +73,6 @@ int completion_print_names(struct tool *t)
                                           : print_keys(folder);
         return e == PL_OK ? TOOL_DONE : tool_fail(t, folder, e);
     }
-    return tool_usage(t, "give keys, members, groups, principals or applications");
+    return tool_usage(
+        t, "give bash or zsh, or else keys, members, groups, principals or applications");
 }

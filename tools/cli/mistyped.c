@@ -19,6 +19,27 @@ static const struct synonym {
     {"write", "put"},       {"set", "put"},        {"start", "up"},      {"stop", "down"},
     {"undelete", "restore"}};
 
+static const struct removed {
+    const char *noun, *words, *successor;
+} removed[] = {
+#define REMOVED(noun, words, successor) {noun, words, successor},
+#include "tools/cli/removed.def"
+#undef REMOVED
+};
+
+int tool_refuse_removed(const struct tool *t, const char *word)
+{
+    const char *verb = t->cmd ? t->cmd->verb : "";
+    char words[HINT_SIZE];
+    (void)snprintf(words, sizeof(words), "%s%s%.*s", verb, *verb ? " " : "",
+                   (int)strcspn(word, "="), word);
+    for (const struct removed *r = removed; r < removed + sizeof(removed) / sizeof(*removed); r++)
+        if (strcmp(r->noun, t->noun->name) == 0 && strcmp(r->words, words) == 0)
+            return tool_usage(t, "`pleiad %s %s` has been removed; use `pleiad %s`", r->noun,
+                              r->words, r->successor);
+    return -1;
+}
+
 static void offer_command(struct pl_nearest *n, const char *name)
 {
     pl_nearest_offer(n, pl_span_str(name));
@@ -81,6 +102,9 @@ int tool_unknown_verb(const struct tool *t, const char *word)
 {
     struct pl_nearest n = {.typed = pl_span_str(word)};
     char room[HINT_SIZE];
+    const int code = tool_refuse_removed(t, word);
+    if (code >= 0)
+        return code;
     for (const struct tool_cmd *c = t->noun->cmds; c->verb; c++)
         offer_command(&n, c->verb);
     return tool_usage(t, "%s has no command %s%s", t->noun->name, word, best_hint(room, &n, word));
@@ -96,6 +120,9 @@ int tool_unknown_option(const struct tool *t, const char *word)
 {
     const char *name = word + strspn(word, "-");
     struct pl_nearest n = {.typed = pl_span(name, strcspn(name, "="))};
+    const int code = tool_refuse_removed(t, word);
+    if (code >= 0)
+        return code;
     offer_options(&n, t->cmd->opts);
     offer_options(&n, tool_common_opts);
     const bool may_be_name = word[1] != '-' && t->cmd->max_args;

@@ -354,17 +354,25 @@ static int begin_online(struct collateral_job **out, struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "collateral", e);
 }
 
-static int run_preview(struct tool *t)
+static int check_fetch_options(const struct tool *t)
 {
-    struct collateral_job *j PL_CLEANUP(job_end) = NULL;
-    const int code = begin_online(&j, t);
-    return code == TOOL_DONE ? collateral_preview(j) : code;
+    static const char *const storing[] = {"tee", "fmspc", "ca", "update", "product", "vlek"};
+    if (!tool_flag(t, "preview") && (tool_text(t, "tcb") || tool_text(t, "metrics")))
+        return tool_usage(t, "--tcb and --metrics go with --preview");
+    for (size_t i = 0; i < sizeof(storing) / sizeof(*storing); i++)
+        if (tool_flag(t, "preview") && tool_text(t, storing[i]))
+            return tool_usage(t, "--%s does not go with --preview", storing[i]);
+    return TOOL_DONE;
 }
 
 static int run_fetch(struct tool *t)
 {
     struct collateral_job *j PL_CLEANUP(job_end) = NULL;
-    int code = begin_online(&j, t);
+    int code = check_fetch_options(t);
+    if (code == TOOL_DONE)
+        code = begin_online(&j, t);
+    if (code == TOOL_DONE && tool_flag(t, "preview"))
+        return collateral_preview(j);
     if (code == TOOL_DONE)
         code = fetch(j);
     if (code == TOOL_DONE)
@@ -465,31 +473,19 @@ static const struct tool_opt fetch_opts[] = {
      .choices = "Milan,Genoa,Turin",
      .help = "also fetch for this AMD product; needed with a version 2 report"},
     {.name = "vlek", .arg = TOOL_FLAG, .help = "also fetch AMD's chain for VLEKs"},
-    SERVICE_OPTS,
-    FOLDER_OPTS,
-    {0},
-};
-
-static const struct tool_opt preview_opts[] = {
-    {.name = "vault",
-     .arg = TOOL_TEXT,
-     .meta = "ADDRESS",
-     .repeats = true,
-     .help = "rate this running vault; default: those of the folder's constellation"},
-    {.name = "evidence",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .repeats = true,
-     .help = "rate this quote or certificate"},
+    {.name = "preview",
+     .arg = TOOL_FLAG,
+     .help = "store nothing, and say whether Intel's next rating will lock clients out"},
     {.name = "tcb",
      .arg = TOOL_TEXT,
      .meta = "STATUS",
      .repeats = true,
-     .help = "count this status as accepted; default: what the constellation accepts"},
+     .help =
+         "with --preview: count this status as accepted; default: what the constellation accepts"},
     {.name = "metrics",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "also write the result for node_exporter's textfile collector"},
+     .help = "with --preview: also write the result for node_exporter's textfile collector"},
     SERVICE_OPTS,
     FOLDER_OPTS,
     {0},
@@ -512,12 +508,6 @@ const struct tool_cmd tool_collateral[] = {
      .opts = fetch_opts,
      .example = "pleiad collateral fetch --evidence quote.bin --collateral /etc/pleiad/collateral",
      .run = run_fetch},
-    {.verb = "preview",
-     .summary = "say whether Intel's next rating of the vaults' hosts will lock clients out",
-     .args = "",
-     .opts = preview_opts,
-     .example = "pleiad collateral preview --vault host1 --vault host2",
-     .run = run_preview},
     {.verb = "status",
      .summary = "list the collateral in a folder and when it expires",
      .args = "",

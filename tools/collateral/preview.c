@@ -1,4 +1,4 @@
-/* pleiad collateral preview. Intel publishes each new rating in its early stream before the
+/* pleiad collateral fetch --preview. Intel publishes each new rating in its early stream before the
  * standard one, which clients follow, so the early stream shows which vaults they are going to
  * refuse. */
 #include "platform/metrics.h"

@@ -331,7 +331,8 @@ void tool_team_warn_of_authorities(const struct tool *t, const struct tool_team 
         tool_note(t,
                   "with a copy of tpm-ca.key, %s could still forge a vault's evidence. Once they "
                   "are removed, replace the enrolment authority %s (see pleiad-tpm(1)): create "
-                  "another with `pleiad tpm ca --dir NEW --out %s/roots/tpm/NEW.pem`, accept it "
+                  "another with `pleiad tpm certify --self --dir NEW --out %s/roots/tpm/NEW.pem`, "
+                  "accept it "
                   "with `pleiad constellation set`, certify and restart the hosts one at a time, "
                   "and run `pleiad constellation set --withdraw-authority %s`",
                   leaver, listed.one[i].label, team->h.dir, listed.one[i].label);

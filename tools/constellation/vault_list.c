@@ -106,7 +106,7 @@ pl_err tool_keep_anchor(struct pl_app *app, const struct tool_home *h)
     return pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_NEW);
 }
 
-static int anchor(struct tool *t)
+int tool_print_following_anchor(struct tool *t)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     char *json PL_CLEANUP(tool_text_free) = NULL;
@@ -115,6 +115,8 @@ static int anchor(struct tool *t)
     struct tool_home h;
     if (pl_team_is_folder(tool_home_name(t)))
         return tool_not_for_team(t, "a team has a roster instead; use `pleiad team anchor`");
+    if (tool_text(t, "profile"))
+        return tool_usage(t, "give either --profile or --follow");
     if (tool_nth(t, "source", TOOL_SOURCES_MAX))
         return tool_usage(t, "at most %d times --source", (int)TOOL_SOURCES_MAX);
     for (; tool_nth(t, "source", (unsigned)terms.sources); terms.sources++)
@@ -175,7 +177,7 @@ static pl_err read_anchor(struct pl_anchor **out, struct pl_app *app, const stru
     return pl_anchor_read(out, app, text.p, text.n);
 }
 
-static int show(struct tool *t)
+int tool_print_signed_list(struct tool *t)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = NULL;
@@ -292,38 +294,6 @@ static const struct tool_opt sign_opts[] = {
     {.name = "offline", .arg = TOOL_FLAG, .help = "write the list, but do not publish it"},
     {0},
 };
-static const struct tool_opt show_opts[] = {
-    TOOL_HOME_OPT,
-    {.name = "anchor",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "obtain and confirm the list as an application with this anchor does"},
-    {0},
-};
-static const struct tool_opt anchor_opts[] = {
-    TOOL_HOME_OPT,
-    {.name = "source",
-     .arg = TOOL_TEXT,
-     .meta = "HOST:PORT",
-     .repeats = true,
-     .help = "an address at which to ask for the list (default: those of the vaults)"},
-    {.name = "k",
-     .letter = 'k',
-     .arg = TOOL_NUMBER,
-     .meta = "K",
-     .min = 2,
-     .max = PL_VAULTS_MAX,
-     .help = "refuse split keys with a lower threshold (default: 2)"},
-    {.name = "min-serial",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .min = 1,
-     .max = UINT32_MAX,
-     .help = "refuse lists with a lower serial"},
-    {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
-    {0},
-};
-
 const struct tool_cmd tool_vault_list[] = {
     {.verb = "sign",
      .summary = "sign the folder's vaults and profiles, and publish the list at the vaults",
@@ -331,18 +301,6 @@ const struct tool_cmd tool_vault_list[] = {
      .opts = sign_opts,
      .example = "pleiad vault-list sign",
      .run = sign},
-    {.verb = "show",
-     .summary = "print the vault list",
-     .args = "",
-     .opts = show_opts,
-     .example = "pleiad vault-list show",
-     .run = show},
-    {.verb = "anchor",
-     .summary = "print an anchor that names the owner and follows the list",
-     .args = "",
-     .opts = anchor_opts,
-     .example = "pleiad vault-list anchor > anchor.json",
-     .run = anchor},
     {.verb = "accept",
      .summary = "as a customer, accept the vault builds that the operator has announced",
      .args = "",

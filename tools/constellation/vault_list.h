@@ -32,4 +32,9 @@ bool tool_has_owner_key(const struct tool_home *h);
 /* Copies the string member `name` of a JSON object; "" if it has none, or if it does not fit. */
 void tool_json_text(char *out, size_t size, struct pl_span object, const char *name);
 
+/* `pleiad identity anchor --follow` and `pleiad vault list --signed`. Each returns the exit code.
+ */
+int tool_print_following_anchor(struct tool *t);
+int tool_print_signed_list(struct tool *t);
+
 #endif

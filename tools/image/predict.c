@@ -51,7 +51,8 @@ static int put_snp(struct pl_jw *j, const struct tool *t)
     if (is_for_tpm(t->args[0]))
         return tool_usage(t, "%s runs the host's ACPI code; on SEV-SNP, use vault-snp.efi",
                           t->args[0]);
-    const int code = tool_snp_predict(t, measurement, t->args[0], NULL, NULL);
+    const int code = tool_snp_predict(t, measurement, t->args[0], tool_text(t, "initrd"),
+                                      tool_text(t, "cmdline"));
     if (code < 0)
         pl_jw_put_hex_list(j, "measurement", PL_ARR(measurement));
     return code;
@@ -64,6 +65,8 @@ int image_predict(struct tool *t)
     const bool snp = tool_text(t, "firmware") != NULL;
     if (!snp && (tool_text(t, "vcpus") || tool_text(t, "cpu") || tool_text(t, "features")))
         return tool_usage(t, "--vcpus, --cpu and --features describe SEV-SNP, and need --firmware");
+    if (!snp && (tool_text(t, "initrd") || tool_text(t, "cmdline")))
+        return tool_usage(t, "--initrd and --cmdline describe SEV-SNP, and need --firmware");
     pl_jw_open(&j, '{');
     pl_jw_put_text(&j, "tee", snp ? "snp" : "custom-tpm");
     pl_jw_put_open(&j, "measurements", '{');

@@ -1,4 +1,4 @@
-/* pleiad key import, and pleiad import prepare, show, seal and load. */
+/* pleiad key import, and pleiad import prepare, seal and load. */
 #include "tools/import/import.h"
 #include "base/message.h"
 #include "private/cleanup.h"
@@ -74,16 +74,6 @@ static int review(struct tool *t, struct tool_offline *o, struct pl_wr *offer)
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 
-static int show(struct tool *t)
-{
-    struct tool_offline o PL_CLEANUP(tool_offline_end) = {0};
-    struct pl_wr offer PL_CLEANUP(pl_wr_free) = {0};
-    const int code = review(t, &o, &offer);
-    if (code < 0)
-        tool_offline_print(t, stdout, &o);
-    return code < 0 ? TOOL_DONE : code;
-}
-
 /* The key is read only after the offer has verified. */
 static int seal(struct tool *t)
 {
@@ -95,11 +85,15 @@ static int seal(struct tool *t)
     struct pl_json j;
     char type[32] = "";
     size_t n;
-    int code = tool_key_source_check(t);
+    int code = tool_flag(t, "dry-run") ? -1 : tool_key_source_check(t);
     if (code < 0)
         code = review(t, &o, &offer);
     if (code >= 0)
         return code;
+    if (tool_flag(t, "dry-run")) {
+        tool_offline_print(t, stdout, &o);
+        return TOOL_DONE;
+    }
     pl_json_init(&j, pl_json_member(tool_offline_report(&o), "type"));
     pl_json_str(&j, type, sizeof(type), 1, &n);
     code = tool_key_source_read(t, &key, type);
@@ -148,9 +142,10 @@ const struct tool_opt tool_key_import_opts[] = {
     TOOL_THRESHOLD_OPTS, TOOL_NEW_DESCRIPTOR_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt prepare_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_NEW_FILE_OPT, OWNER_OPTS, {0}};
-static const struct tool_opt show_opts[] = {OFFER_OPT, TOOL_OFFLINE_OPTS, {0}};
 static const struct tool_opt seal_opts[] = {
-    OFFER_OPT, TOOL_KEY_SOURCE_OPTS, TOOL_NEW_FILE_OPT, TOOL_OFFLINE_OPTS, {0}};
+    OFFER_OPT,
+    {.name = "dry-run", .arg = TOOL_FLAG, .help = "only verify and print the offer; read no key"},
+    TOOL_KEY_SOURCE_OPTS, TOOL_NEW_FILE_OPT, TOOL_OFFLINE_OPTS, {0}};
 static const struct tool_opt load_opts[] = {TOOL_NEW_DESCRIPTOR_OPT, OWNER_OPTS, {0}};
 /* clang-format on */
 
@@ -161,12 +156,6 @@ const struct tool_cmd tool_import[] = {
      .opts = prepare_opts,
      .example = "pleiad import prepare --type ed25519 --name release --out offer.json",
      .run = prepare},
-    {.verb = "show",
-     .summary = "verify an offer without a network, and print it",
-     .args = "",
-     .opts = show_opts,
-     .example = "pleiad import show --offer offer.json --anchor anchor.json",
-     .run = show},
     {.verb = "seal",
      .summary = "verify an offer without a network, and encrypt a key to it",
      .args = "[FILE]",

@@ -1,1 +1,1 @@
-tool_sources += files('data_owner.c', 'compat/literal_builds.c', 'new.c')
+tool_sources += files('data_owner.c', 'new.c')

@@ -101,15 +101,13 @@ static const struct tool_opt add_opts[] = {
     TRUST_OPTS,
     {0},
 };
-static const struct tool_opt list_opts[] = {
-    SECRETS_OPT,
-    {0},
-};
 static const struct tool_opt inspect_opts[] = {
     {.name = "public-key",
      .arg = TOOL_FLAG,
      .help = "print only the quorum's certificate, for gpg"},
+    {.name = "names", .arg = TOOL_FLAG, .help = "print only the names of the secrets"},
     BUNDLE_OPT,
+    SECRETS_OPT,
     TRUST_OPTS,
     {0},
 };
@@ -177,14 +175,8 @@ const struct tool_cmd tool_secret_commands[] = {
      .opts = add_opts,
      .example = "pleiad secret add database_url < url.txt",
      .run = tool_secret_run},
-    {.verb = "list",
-     .summary = "list the names of the secrets",
-     .args = "",
-     .opts = list_opts,
-     .example = "pleiad secret list",
-     .run = tool_secret_run},
     {.verb = "inspect",
-     .summary = "show the key, threshold and holders of a bundle",
+     .summary = "show the key, threshold and holders of a bundle, or the names of its secrets",
      .args = "",
      .opts = inspect_opts,
      .example = "pleiad secret inspect",

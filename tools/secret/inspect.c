@@ -105,6 +105,8 @@ pl_err secret_inspect(struct tool *t)
     struct pl_ls_bundle *bundle PL_CLEANUP(pl_ls_bundle_free) = NULL;
     struct pl_wr armor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BUNDLE_BYTES);
     bool proven = false;
+    if (tool_flag(t, "names"))
+        return secret_list(t);
     PL_TRY(secret_bundle_load(&bundle, &proven, t));
     if (!tool_flag(t, "public-key"))
         return secret_show_bundle(t, bundle, secret_bundle_path(t), proven);

@@ -9,9 +9,14 @@ static const struct {
     const char *verb;
     pl_err (*run)(struct tool *t);
 } commands[] = {
-    {"new", secret_new},         {"add", secret_add},       {"list", secret_list},
-    {"inspect", secret_inspect}, {"send", secret_send},     {"rotate-holders", secret_rotate},
-    {"status", secret_status},   {"derive", secret_derive}, {"exec", secret_exec},
+    {"new", secret_new},
+    {"add", secret_add},
+    {"inspect", secret_inspect},
+    {"send", secret_send},
+    {"rotate-holders", secret_rotate},
+    {"status", secret_status},
+    {"derive", secret_derive},
+    {"exec", secret_exec},
 };
 
 int tool_secret_run(struct tool *t)

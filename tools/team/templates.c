@@ -177,28 +177,12 @@ void tool_templates_offer(struct tool_templates *all, const struct tool_each *ea
     forget_drafts(all);
 }
 
-static bool is_empty(const struct tool_templates *all)
-{
-    return !all->n && !all->readmissions && !all->list.policy;
-}
-
-static pl_err list_builds(struct pl_team *team, const struct tool_new_list *list)
-{
-    for (uint32_t left = list->policy ? list->profiles : 0; left; left &= left - 1) {
-        const char *name = pl_policy_profile_name(list->policy, (size_t)__builtin_ctz(left));
-        const struct pl_span profile =
-            pl_json_member(pl_json_member(pl_policy_text(list->policy), "profiles"), name);
-        PL_TRY(pl_team_admit(team, list->application, name, (struct pl_bytes){profile.p, profile.n},
-                             NULL));
-    }
-    return PL_OK;
-}
+static bool is_empty(const struct tool_templates *all) { return !all->n && !all->readmissions; }
 
 static pl_err change_roster(struct pl_team *team, const struct tool_templates *all)
 {
     for (size_t i = 0; i < all->readmissions; i++)
         PL_TRY(pl_team_readmit(team, all->readmitted[i]->application, all->readmitted[i]->sha256));
-    PL_TRY(list_builds(team, &all->list));
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
         const struct pl_bytes policy = {d->policy, strlen(d->policy)};
         PL_TRY(all->adds ? pl_team_add_template(team, d->name, policy)

@@ -35,11 +35,6 @@ struct tool_templates {
     } draft[PL_TEMPLATES_MAX];
     size_t n;
     bool adds; /* the present templates stay approved; otherwise the drafts replace them */
-    struct tool_new_list {
-        const char *application;
-        const struct pl_policy *policy; /* borrowed; NULL: no build is listed */
-        uint32_t profiles;
-    } list;
     struct pl_builds *builds; /* read for the first promoted key */
     bool has_read_builds;
     const struct pl_build *readmitted[PL_TEMPLATES_MAX]; /* retired ones among those */

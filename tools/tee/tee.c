@@ -136,22 +136,12 @@ static pl_err show_table(const struct tool *t, const struct machine *m)
     return tool_table_print(t, &table);
 }
 
-static int show_machine(struct tool *t, const struct machine *m)
-{
-    pl_err e = t->json ? show_json(t, m) : show_table(t, m);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
-}
-
-static int show(struct tool *t) { return with_machine(t, show_machine); }
-
-/* ---- evidence ---- */
-
 static int write_evidence(struct tool *t, const struct machine *m)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     uint8_t data[PL_TEE_REPORT_DATA_BYTES] = {0};
     const struct pl_span hex = pl_span_str(tool_text(t, "report-data"));
-    const char *path = tool_text(t, "out");
+    const char *path = tool_text(t, "evidence");
     if (hex.n > 2 * sizeof(data) || (hex.n && pl_unhex(data, hex.n / 2, hex) != PL_OK))
         return tool_usage(t, "--report-data takes at most %zu bytes in hex", sizeof(data));
     pl_err e = pl_tee_evidence(m->tee, &w, data, EVIDENCE_TIMEOUT_MS);
@@ -166,7 +156,21 @@ static int write_evidence(struct tool *t, const struct machine *m)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, path, e);
 }
 
-static int evidence(struct tool *t) { return with_machine(t, write_evidence); }
+static int show_machine(struct tool *t, const struct machine *m)
+{
+    const int code = tool_text(t, "evidence") ? write_evidence(t, m) : TOOL_DONE;
+    if (code != TOOL_DONE)
+        return code;
+    pl_err e = t->json ? show_json(t, m) : show_table(t, m);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
+}
+
+static int show(struct tool *t)
+{
+    if (tool_text(t, "report-data") && !tool_text(t, "evidence"))
+        return tool_usage(t, "--report-data goes with --evidence");
+    return with_machine(t, show_machine);
+}
 
 /* ---- profile ---- */
 
@@ -288,7 +292,7 @@ static int launch_on(struct tool *t, const struct machine *m)
 
 static int launch(struct tool *t) { return with_machine(t, launch_on); }
 
-/* ---- predict ---- */
+/* ---- the launch measurement of SEV-SNP ---- */
 
 /* Reads "0x" and 1 to `digits` hexadecimal digits. Returns 0 for anything else. */
 static uint64_t hex_number(const char *text, size_t digits)
@@ -367,32 +371,17 @@ int tool_snp_predict(const struct tool *t, uint8_t out[static PL_SHA384_BYTES], 
     return e == PL_OK ? -1 : tool_fail(t, failed, e);
 }
 
-static int predict(struct tool *t)
-{
-    uint8_t measurement[PL_SHA384_BYTES];
-    char hex[2 * sizeof(measurement) + 1];
-    const int code = tool_snp_predict(t, measurement, tool_text(t, "kernel"),
-                                      tool_text(t, "initrd"), tool_text(t, "cmdline"));
-    if (code >= 0)
-        return code;
-    pl_hex(hex, PL_ARR(measurement));
-    printf(t->json ? "{\"measurement\":\"%s\"}\n" : "%s\n", hex);
-    return TOOL_DONE;
-}
-
 #define TEE_OPT                                                                                    \
     {                                                                                              \
         .name = "tee", .arg = TOOL_TEXT, .meta = "NAME",                                           \
         .help = "gramine, tdx, snp, nitro or tpm (default: the first that is present)"             \
     }
 
-static const struct tool_opt show_opts[] = {TEE_OPT, {0}};
-static const struct tool_opt evidence_opts[] = {
-    {.name = "out",
+static const struct tool_opt show_opts[] = {
+    {.name = "evidence",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "the file to write",
-     .required = true},
+     .help = "also write fresh evidence from this machine to this file"},
     {.name = "report-data",
      .arg = TOOL_TEXT,
      .meta = "HEX",
@@ -429,49 +418,14 @@ static const struct tool_opt launch_opts[] = {
     TEE_OPT,
     {0}};
 
-static const struct tool_opt predict_opts[] = {
-    {.name = "firmware",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "the OVMF image of QEMU's -bios",
-     .required = true},
-    {.name = "kernel",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "the file of -kernel",
-     .required = true},
-    {.name = "initrd", .arg = TOOL_FILE, .meta = "FILE", .help = "the file of -initrd"},
-    {.name = "cmdline", .arg = TOOL_TEXT, .meta = "TEXT", .help = "the text of -append"},
-    {.name = "vcpus",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .help = "the number of virtual processors",
-     .required = true,
-     .min = 1,
-     .max = PL_SNP_VCPUS_MAX},
-    {.name = "cpu",
-     .arg = TOOL_TEXT,
-     .meta = "MODEL",
-     .help = "the model of -cpu, or its CPUID signature",
-     .required = true},
-    {.name = "features",
-     .arg = TOOL_TEXT,
-     .meta = "MASK",
-     .help = "the guest's SEV features (default 0x1)"},
-    {0}};
-
 const struct tool_cmd tool_tee[] = {
-    {"show", "print this machine's TEE and its measurements", "", 0, 0, show_opts,
-     "pleiad tee show", show},
+    {"show", "print this machine's TEE and its measurements, and write its evidence", "", 0, 0,
+     show_opts, "pleiad tee show", show},
     {"profile", "draft a profile that accepts this machine as it is now", "", 0, 0, profile_opts,
      "pleiad tee profile --out app.profile", profile},
-    {"evidence", "write fresh evidence from this machine", "", 0, 0, evidence_opts,
-     "pleiad tee evidence --out evidence.bin", evidence},
     {"launch", "put a container's digest into the evidence, and run that container",
      "NAME@sha256:HEX", 1, 1, launch_opts, "pleiad tee launch registry.example.com/billing@$DIGEST",
      launch},
-    {"predict", "print the launch measurement of an SEV-SNP guest", "", 0, 0, predict_opts,
-     "pleiad tee predict --firmware OVMF.fd --kernel vmlinuz --vcpus 2 --cpu EPYC-Genoa", predict},
     {"digest", "print the digest under which files become measured input", "FILE...", 1,
      PL_TEE_MEASURED_MAX, NULL, "pleiad tee digest anchor.json", digest},
     {0},

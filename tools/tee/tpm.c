@@ -3,7 +3,6 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "private/team.h"
-#include "tools/boot/boot.h"
 #include "tools/client.h"
 #include "tools/tee/tee.h"
 #include "tools/tee/tpm_ca.h"
@@ -47,7 +46,7 @@ static int open_ca(struct tool *t, struct tool_home *h)
         return tool_fail(t, tool_home_name(t), e);
     tool_path(path, h, TOOL_TPM_CA_KEY);
     e = tool_tpm_ca_open(h, &created);
-    if (pl_err_code(e) == PL_E_FILE_MISSING && tool_takes(t, "personal"))
+    if (pl_err_code(e) == PL_E_FILE_MISSING && !tool_flag(t, "self"))
         return tool_fail_with(
             t, path, e,
             "the enrolment key is in the folder that prepared the first host; add --personal for "
@@ -61,11 +60,13 @@ static int open_ca(struct tool *t, struct tool_home *h)
     return -1;
 }
 
-static int ca(struct tool *t)
+static int print_authority(struct tool *t)
 {
     struct tool_home h;
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
+    if (t->n_args || tool_text(t, "name") || tool_text(t, "days") || tool_flag(t, "personal"))
+        return tool_usage(t, "--self excludes FILE, --name, --days and --personal");
     const int code = open_ca(t, &h);
     if (code >= 0)
         return code;
@@ -108,6 +109,8 @@ static int certify(struct tool *t)
     size_t n = 0;
     const bool from_file = t->n_args && strcmp(t->args[0], "-") != 0;
     const char *name = tool_text(t, "name") ? tool_text(t, "name") : "Pleiad machine";
+    if (tool_flag(t, "self"))
+        return print_authority(t);
     if (!*name || strlen(name) > NAME_BYTES)
         return tool_usage(t, "--name takes 1 to %d bytes", NAME_BYTES);
     pl_err e = read_public_key(spki, &n, from_file ? t->args[0] : "/dev/stdin");
@@ -144,7 +147,6 @@ static const struct tool_opt key_opts[] = {
     {.name = "digest", .arg = TOOL_FLAG, .help = "print its digest, under which a roster lists it"},
     OUT_OPT,
     {0}};
-static const struct tool_opt ca_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt certify_opts[] = {
     {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .help = "the certificate's common name"},
     {.name = "days",
@@ -156,6 +158,9 @@ static const struct tool_opt certify_opts[] = {
     {.name = "personal",
      .arg = TOOL_FLAG,
      .help = "use your personal authority, for the host of a team's vault"},
+    {.name = "self",
+     .arg = TOOL_FLAG,
+     .help = "print only the authority's own certificate, creating the authority if needed"},
     OUT_OPT,
     TOOL_HOME_OPT,
     {0}};
@@ -163,13 +168,9 @@ static const struct tool_opt certify_opts[] = {
 const struct tool_cmd tool_tpm[] = {
     {"key", "print the public attestation key of this machine's TPM", "", 0, 0, key_opts,
      "pleiad tpm key", key},
-    {"ca", "print the certificate of the enrolment authority, creating it if needed", "", 0, 0,
-     ca_opts, "pleiad tpm ca", ca},
     {"certify", "issue a certificate for a machine's attestation key", "[FILE]", 0, 1, certify_opts,
      "pleiad tpm certify --name host1 --out tpm.pem host1.pub", certify},
     {"measure", "extend a PCR with the digest of an application's measured input", "FILE...", 1,
      PL_TEE_MEASURED_MAX, NULL, "pleiad tpm measure anchor.json", measure},
-    {"predict", "print the build that this machine's vault will have after the next boot", "", 0, 0,
-     boot_build_opts, "pleiad tpm predict --out next.profile", boot_build_command},
     {0},
 };

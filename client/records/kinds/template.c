@@ -1,5 +1,7 @@
 #include "client/records/kinds/template.h"
 #include "policy/change.h"
+#include "policy/data_owner.h"
+#include "private/templates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -78,4 +80,11 @@ pl_err pl_template_memo_write(struct pl_register *reg, struct pl_cell *cell,
     pl_wr_vec(&w, memo.retired);
     PL_TRY(pl_wr_end(&w));
     return pl_memo_store(reg, cell, pl_wr_span(&w));
+}
+
+bool pl_policy_follows_team(const struct pl_policy *p)
+{
+    const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    return !pl_policy_data_owner(p) && __builtin_popcountll(owners) == 1 &&
+           pl_policy_principal(p, (size_t)__builtin_ctzll(owners))->kind == PL_KIND_TEAM;
 }

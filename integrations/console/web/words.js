@@ -86,7 +86,7 @@ const FAILURES = [
   [/^LOG_LOCKED$|^DISK_FULL$/, 'The vault cannot write its log. Free space on its disk, and restart it.'],
   [/^AUDIT_(SMALLER|FORKED|ROOT)$|^LOG_(ROLLED_BACK|FORKED)$/, 'The log contradicts what the vault signed before. Do not trust this vault.'],
   [/^AUDIT_|^LOG_|^TREE_|^NOTE_|^RECEIPT_/, 'Check the log with pleiad audit verify, which gives the cause.'],
-  [/^PROFILE_|^VAULT_|^ANCHOR_|^COLLATERAL_|ROOT/, 'The vault\u2019s evidence is not accepted. Check it with pleiad vault verify.'],
+  [/^PROFILE_|^VAULT_|^ANCHOR_|^COLLATERAL_|ROOT/, 'The vault\u2019s evidence is not accepted. Check it with pleiad vault status.'],
   [/^REPLICA_/, 'This copy lacks a change. Run pleiad repair.'],
 ];
 

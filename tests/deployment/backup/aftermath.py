@@ -43,7 +43,7 @@ def advises(team, key, text):
 
 def keep_policy(team, key):
     """Returns the command that gives the key its present policy again."""
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
     return 'policy', 'set', '--key', key, write(key + '.json', json.dumps(document)), '--yes'
 
 

@@ -88,7 +88,7 @@ def empty():
     agent = team.agent()
     instance = json.loads(read(HOME + '/team.json'))['instance_id']
     os.makedirs(team.folder('maintainer') + '/roots/tpm')
-    team.does('elsewhere', 'tpm', 'ca', '--out', team.folder('maintainer') + '/roots/tpm/loose.pem')
+    team.does('elsewhere', 'tpm', 'certify', '--self', '--out', team.folder('maintainer') + '/roots/tpm/loose.pem')
     team.does('ann', 'team', 'suspend', 'agent2')
     team.add_dan()  # Its annex keeps the suspension, so the new vaults need both.
     backup = team.back_up()
@@ -394,7 +394,7 @@ def false_invitation():
 def roots():
     """The team has no keys, and replaces a root of trust after its backup."""
     def trust(label):
-        pem = team.does(label, 'tpm', 'ca')
+        pem = team.does(label, 'tpm', 'certify', '--self')
         cert = ''.join(pem.splitlines()[1:-1]).translate(str.maketrans('+/', '-_', '='))
         listed = [*first, {'cert': cert, 'label': label, 'tee': 'tpm', 'trust': 'custom'}]
         team.does('ann', 'constellation', 'set', '--with', write('with.json', json.dumps({'roots': listed})), '--yes',

@@ -69,7 +69,7 @@ def check_waiting(agent, when):
 
 def check_called_lost(team, when):
     for *command, key in (('sign', 'invoices'), ('key', 'describe', 'whole'), ('key', 'rotate', 'whole'),
-                          ('key', 'recover', 'password'), ('policy', 'show', 'whole'),
+                          ('key', 'recover', 'password'), ('policy', 'render', 'whole'),
                           ('policy', 'explain', 'sign', 'invoices'), ('key', 'freeze', 'whole'),
                           ('key', 'status', 'invoices')):
         done = team.at('ann', *command, '--key', key, input='text')

@@ -83,7 +83,7 @@ def test():
 
     done = ann('constellation', 'confirm', '--out', 'confirm.json')
     dates = {json.loads(read(path).splitlines()[0])['parts']['statement']['date'] for path in files(newest)}
-    shown = said(desks.at('ben', 'approval', 'verify', 'confirm.json')).split('In full:')[0]
+    shown = said(desks.at('ben', 'approval', 'show', 'confirm.json')).split('In full:')[0]
     ok("the quorum is shown the backup's date", done.returncode == 0 and shown.count('UNFREEZE') == 4 and
        all(date in shown for date in dates), said(done), shown)
     ok('one administrator unfreezes nothing', 'restored' not in roster() and not signature(SIGNING))

@@ -87,7 +87,7 @@ def participants(team):
         ok(f'the key that was {key} stays frozen', f'{key} stays frozen' in shown and not signs(team, key), shown)
     ok('an unchanged key signs', signs(team, 'same'))
     ok('the hold is listed', 'cy suspended agent1' in shown, shown)
-    refused('and in force', team.at('agent1', 'kv', 'list', 'secret/'), 'suspended')
+    refused('and in force', team.at('agent1', 'kv', 'get', 'secret/'), 'suspended')
     ok('neither a signer nor a suspended agent is awaited', awaited(team) == {'ben', 'agent2', 'maintainer'},
        problems(team))
     shown = said(team.at('ann', 'key', 'rotate', '--key', 'rotated', '--fresh', '--json'))

@@ -36,7 +36,7 @@ def upgrade():
     app.promote(1)
     works('the listed build creates a key', app.create(1, 'release'))
     works('and stores a secret', app.store(1, 'cookie', 'crumbs'))
-    before = team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json')
+    before = team.does('ann', 'policy', 'render', '--key', 'shop-signing/release', '--json')
 
     told = works('a deployer stages version 2',
                  app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'Adds carts', app.profile(2)))
@@ -67,7 +67,7 @@ def upgrade():
     refused('and creates nothing', app.create(1, 'late'))
     works('version 2 stores another secret', app.store(2, 'later'))
     refused('which version 1 cannot read', app.read(1, 'later'), 'retired')
-    ok('no policy has changed', team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json') == before)
+    ok('no policy has changed', team.does('ann', 'policy', 'render', '--key', 'shop-signing/release', '--json') == before)
     ok('all is well', team.status()['status'] == 'ok', team.status()['advice'])
 
     log = json.loads(team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie', '--json'))

@@ -25,7 +25,7 @@ def repair(name, *options):
 
 
 def policy_of(name):
-    return json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+    return json.loads(pleiad('policy', 'render', '--key', name, '--json'))[0]['policy']
 
 
 def set_policy(name, policy):
@@ -157,10 +157,10 @@ def profile_names():
     try:
         pleiad('dev', 'up', '--sole-owner', '--witnesses', *home)
         pleiad('key', 'create', '--type', 'ed25519', '--name', 'named', '--replicas', '4', *home)
-        before = json.loads(pleiad('policy', 'show', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
+        before = json.loads(pleiad('policy', 'render', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
         pleiad('dev', 'up', '--replace', '2', *home)
         pleiad('repair', '--key', 'named', *home)
-        after = json.loads(pleiad('policy', 'show', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
+        after = json.loads(pleiad('policy', 'render', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
         ok('a repair keeps the names of vault profiles', after != before and list(after) == list(before), after)
     finally:
         run(PLEIAD, 'dev', 'down', *home)

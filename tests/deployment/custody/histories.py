@@ -32,7 +32,7 @@ class Key:
 
     def __init__(self, name):
         self.name, self.frozen, self.rules, self.move = name, False, 0, None
-        self.policy = json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+        self.policy = json.loads(pleiad('policy', 'render', '--key', name, '--json'))[0]['policy']
         self.asked = 0
 
     def freeze(self):
@@ -43,7 +43,7 @@ class Key:
         command('key', 'unfreeze', '--key', self.name)
 
     def policies(self):
-        shown = run(PLEIAD, 'policy', 'show', '--key', self.name, '--json').stdout
+        shown = run(PLEIAD, 'policy', 'render', '--key', self.name, '--json').stdout
         return [v['policy'] for v in json.loads(shown or '[]') if v.get('policy')]
 
     def set_policy(self):

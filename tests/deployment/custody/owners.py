@@ -25,7 +25,7 @@ def create(name, document, *options):
 
 
 def policy_of(name):
-    return json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+    return json.loads(pleiad('policy', 'render', '--key', name, '--json'))[0]['policy']
 
 
 def set_policy(name, document, *options):

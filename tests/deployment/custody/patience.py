@@ -157,7 +157,7 @@ def first_replica_cannot_serve(team):
     """These commands send all their requests to one replica. The first one answers a status, but nothing else."""
     for kind, name in ('ed25519', 'whole'), ('bip32_seed', 'wallet'), ('aes256_gcm', 'kek'):
         team.does('ann', 'key', 'create', '--name', name, '--type', kind, '--threshold', '1', '--replicas', '3')
-    policy = json.loads(team.does('ann', 'policy', 'show', '--key', 'wallet', '--json'))[0]['policy']
+    policy = json.loads(team.does('ann', 'policy', 'render', '--key', 'wallet', '--json'))[0]['policy']
     policy['operations'].append({'id': 'keep', 'allow': ['keep'], 'to': ['clients/ann']})
     allow = 'policy', 'set', '--key', 'wallet', write('keeps.json', json.dumps(policy))
     team.does('ann', *allow, '--yes', *team.approval('ann', 'approval', 'request', '--op', 'update-policy', '--key',

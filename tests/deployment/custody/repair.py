@@ -132,7 +132,7 @@ def many_replacements():
         done = repair()
         failures += [said(done)] if done.returncode else []
     ok('repairs follow a series of replacements', not failures, *failures[:2])
-    policy = json.loads(pleiad('policy', 'show', '--key', 'data', '--json'))[0]['policy']
+    policy = json.loads(pleiad('policy', 'render', '--key', 'data', '--json'))[0]['policy']
     ok('the policy collects no vault profiles', len(policy['vault_profiles']) == 1, policy)
 
 

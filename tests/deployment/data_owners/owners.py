@@ -449,7 +449,7 @@ def own_log():
     ok('and a use at a vault that the descriptor does not name', done.returncode == 0 and uses == [spare], said(done))
     done = ask('audit', 'verify')
     ok('the logs verify', done.returncode == 0, said(done))
-    done = ask('policy', 'what-if', write('other.json', team.does('ann', 'policy', 'new', 'signing')))
+    done = ask('policy', 'simulate', write('other.json', team.does('ann', 'policy', 'new', 'signing')))
     ok('another policy would refuse the use', re.search('REFUSED +unwrap', done.stdout), said(done))
     number = re.search(r'(?:request id |--refused[ =])([\w-]{22})', alice.read(V2).stderr)[1]
     explain = 'policy', 'explain', '--refused=' + number
@@ -462,7 +462,7 @@ def own_log():
     for command in ('key', 'status'), ('audit', 'read'):
         fails(f'another owner gets no {" ".join(command)}', ask(*command, user=bob), 'DENIED')
         fails("nor does a grant open another's key", ask(*command, key=bob), 'GRANT_OTHER')
-    fails('other commands say what an owner can run', ask('policy', 'show'), 'takes no data owner')
+    fails('other commands say what an owner can run', ask('policy', 'render'), 'takes no data owner')
     constellation.stop(spare)
     done = ask('audit', 'read')
     ok('a log that lacks a silent vault is not reported as complete', done.returncode == 3, said(done))

@@ -105,7 +105,7 @@ def opening(node):
 def agent_in_guest(file):
     for tee in 'snp', 'tdx':
         set_hardware(tee, loaded=False)
-        grants(file, f'gets evidence from {tee}', f'pleiad tee evidence --tee {tee} --out /tmp/evidence')
+        grants(file, f'gets evidence from {tee}', f'pleiad tee show --tee {tee} --evidence /tmp/evidence')
     for tee, node in VM_DEVICES.items():
         set_hardware(tee)
         works, log = in_sandbox('pleiad-agent.service', f'pleiad tee show --tee {tee}',

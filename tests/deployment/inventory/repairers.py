@@ -34,7 +34,7 @@ class Team(Reference):
         ok('and the status agrees', self.named() - before == set(expected), self.status()['advice'])
 
     def edit(self, name, change):
-        document = json.loads(self.does('ann', 'policy', 'show', '--key', name, '--json'))[0]['policy']
+        document = json.loads(self.does('ann', 'policy', 'render', '--key', name, '--json'))[0]['policy']
         document['lifecycle']['unlock'] = {'team': '0' * 64}  # Otherwise the vaults refuse to keep a key in place.
         change(document)
         command = 'policy', 'set', '--key', name, write(self.new_name('policy'), json.dumps(document))

@@ -188,7 +188,7 @@ def prepare(name):
 
 
 def is_sealed_hybrid(name):
-    return json.loads(pleiad('import', 'show', '--offer', name + '.sealed', '--json'))['hybrid']
+    return json.loads(pleiad('import', 'seal', '--dry-run', '--offer', name + '.sealed', '--json'))['hybrid']
 
 
 def sealing():
@@ -205,10 +205,7 @@ def sealing():
 
 
 def required():
-    pleiad('vault', 'config', '--replaces', '.pleiad/config.json', '--with',
-           write('with.json', '{"post_quantum": true}'), '--out', 'next.json')
-    os.replace('next.json', '.pleiad/config.json')
-    restart()
+    pleiad('constellation', 'set', '--with', write('with.json', '{"post_quantum": true}'), '--yes')
     sign = ('sign', '--json', '--key', 'rsa')
     ok('once it is required, a new client signs', status() == (True, True, True) and pleiad(*sign))
     done = run(PLEIAD, *sign, env=OLD)

@@ -17,7 +17,7 @@ def vaults(team):
 
 
 def measurement(team, host):
-    return json.loads(team.does('ann', 'vault', 'verify', '--json', host.endpoint))['main_measurement']
+    return json.loads(team.does('ann', 'vault', 'status', '--json', host.endpoint))['evidence']['main_measurement']
 
 
 def replace(team, old, new, *options, how='--replace'):

@@ -147,7 +147,7 @@ def life(team):
 
     def use(name):
         ok(f'{name} is recovered', team.recovers(name))
-        return run('cy', name, 'key recover', 'key status', 'key describe', 'key access', 'policy show', 'audit read',
+        return run('cy', name, 'key recover', 'key status', 'key describe', 'key access', 'policy render', 'audit read',
                    'drill', 'repair')
 
     def disallow(name):

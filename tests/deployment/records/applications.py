@@ -144,7 +144,7 @@ def shown_names(team):
     key = '--key=signing/invoices'
     for command in (('key', 'list'), ('key', 'describe', key), ('key', 'status', key), ('key', 'access', key),
                     ('key', 'public', key, '--json'), ('key', 'rotate', key), ('key', 'replicate', key),
-                    ('sign', key), ('drill', key), ('repair', key), ('policy', 'show', key), ('audit', 'read', key),
+                    ('sign', key), ('drill', key), ('repair', key), ('policy', 'render', key), ('audit', 'read', key),
                     ('audit', 'read', '--all'), ('key', 'delete', key, '--out=asked'), ('approval', 'show', 'asked'),
                     ('key', 'delete', key), ('key', 'recover', key), ('constellation', 'backup', 'named')):
         done = team.at('ann', *command)

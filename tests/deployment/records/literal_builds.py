@@ -1,31 +1,25 @@
 #!/usr/bin/python3
-"""Applications whose keys and templates name their builds: upgrading one, and moving it to its list of builds.
+"""Applications whose keys and templates name their builds, and keys that refer to the list instead.
 
-usage: literal_builds.py PART | PLEIAD    PLEIAD is the command of release 0.3.0, which then plays the application.
+usage: literal_builds.py PART
 """
 import json
 import os
 import re
-import shlex
 import shutil
-import signal
 import sys
-import threading
 
-ARGUMENT = sys.argv[1] if sys.argv[1].isidentifier() else os.path.realpath(sys.argv[1])
-from harness.reference import (ANCHOR, HOME, Build, Reference, end, ok, play, read, refused,  # noqa: E402
+from harness.reference import (ANCHOR, HOME, Build, Reference, end, ok, play, read, refused,
                                said, works, write)
-from harness.constellation import vaults  # noqa: E402
 
 KEYS = '--key', 'shop*/*'
-MOVE = 'policy', 'set', *KEYS, '--application', 'shop', '--yes'
 
 
 class Shop:
-    """It has the templates `shop` for signing keys and `shop-secrets`. Version 1 runs `program`."""
+    """It has the templates `shop` for signing keys and `shop-secrets`."""
 
-    def __init__(self, team, program=None):
-        self.team, self.programs = team, {1: program or team.program}
+    def __init__(self, team):
+        self.team = team
         for name, kind in ('shop', 'signing'), ('shop-secrets', 'secret'):
             self.approve(name, team.does('ann', 'policy', 'new', kind, '--app', 'shop=' + self.profile(1)))
         assert not self.create(1, 'orders').returncode and not self.store(1, 'token').returncode
@@ -34,7 +28,7 @@ class Shop:
         return self.team.at('ann', 'team', 'add', '--policy', write(name + '.json', text), name, *self.team.quorum())
 
     def machine(self, version):
-        return '--as', f'shop-v{version}', '--measured', ANCHOR, '--', self.programs.get(version, self.team.program)
+        return '--as', f'shop-v{version}', '--measured', ANCHOR, '--', self.team.program
 
     def profile(self, version):
         return write(f'v{version}.profile', self.team.does('ann', 'sim', 'measure', *self.machine(version)))
@@ -85,7 +79,7 @@ class Shop:
         return sorted(self.policy_of(key)['profiles'])
 
     def policy_of(self, key):
-        return json.loads(self.team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+        return json.loads(self.team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
 
     def versions(self, name='shop'):
         line = re.search(rf'policy  {name} is approved(, in (\d+) versions)?', self.team.does('ann', 'team', 'show'))
@@ -181,166 +175,27 @@ def template_only():
     refused('so that the build creates nothing', shop.create(1, 'planted'))
 
 
-class Traffic:
-    """Has version 1 use its keys in each of several threads, for as long as the block runs."""
-
-    def __init__(self, shop):
-        self.calls, self.failures, self.stop = 0, [], threading.Event()
-        self.threads = [threading.Thread(target=self.run, args=(shop, *call))
-                        for call in (('sign', '--key=orders'), ('key', 'recover', '--key=token'))]
-
-    def run(self, shop, *call):
-        while not self.stop.is_set():
-            done = shop.at(1, *call)
-            self.calls += 1
-            self.failures += [done.stderr] * (done.returncode != 0)
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.stop.set()
-        for thread in self.threads:
-            thread.join()
-
-
-def move_with_traffic(shop):
-    refused('the move leaves one request', shop.team.at('ann', *MOVE), '2 waiting for approval', 'shop-v1 (')
-    with Traffic(shop) as traffic:
-        shown = works('one approval completes it', shop.approve_waiting())
-    ok('no call of the application fails meanwhile', traffic.calls > 2 and not traffic.failures, traffic.failures)
-    ok('no template is withdrawn', 'Withdraw' not in shown, shown)
-    ok('the keys refer to the list',
-       shop.profiles_of('shop/orders') == shop.profiles_of('shop-secrets/token') == ['shop'])
-
-
-def move():
+def reference():
+    """A key that was created with literal builds has been given a reference to the list in their place."""
     shop = Shop(Reference())
     team = shop.team
-    move_with_traffic(shop)
-    ok('which has their build', shop.listed() == ['shop-v1'] and not shop.signs(2) and not shop.notes(), shop.notes())
-    template = new_template()
-    works('the application still reshares', shop.at(1, 'key', 'reshare', '--key=token'))
-    shop.list_build(2)
-    check_both_work(shop)
-    works('a listed build creates keys with the new template', shop.create(2, 'newest', template))
-    note, = shop.notes()
-    ok('the status names the key of the old template', note.startswith('shop/later: the listed build shop-v2')
-       and not shop.signs(2, 'later'), note)
-    refused('and a retirement warns of such keys', team.at('cy', 'profile', 'retire', '--app=shop', 'shop-v1'),
-            'keys from an earlier template')
-    refused('its remedy says what the key gains', team.at('ann', *shlex.split(re.search('`pleiad (.*)`', note)[1]),
-            '--yes'), 'ALSO shop-v2', '1 waiting for approval')
-    works('and needs one approval', shop.approve_waiting())
-    ok('it works', shop.signs(2, 'later') and not shop.notes(), shop.notes())
-    ok('a repetition changes nothing', '4 already done' in works('and succeeds', team.at('ann', *MOVE)))
-    works('the released form retires a listed build', shop.retire(1))
-    ok('from all keys', not shop.signs(1) and not shop.reads(1) and shop.signs(2) and shop.listed() == ['shop-v2'])
-
-
-def move_guards():
-    shop = Shop(Reference())
-    team = shop.team
-    refused('a move needs a list or a build',
-            team.at('ann', 'policy', 'set', '--key=disk/*', '--application=x', '--yes'), 'first list a build')
-    ok('it takes no file', team.at('ann', *MOVE, 'shop.json').returncode == 2)
-    shop.promote(2, ('--key', 'shop/orders'))
-    refused('keys with different builds are named', team.at('ann', *MOVE), 'different builds', 'shop/orders',
-            'shop-secrets/token', 'shop-v2 (')
-    ok('and nothing is requested', team.does('ben', 'approve', '--json').strip() == '[]')
-    shop.promote(2, ('--key', 'shop-secrets/token'))
-    shop.create(1, 'old')
-    shop.promote(2, ('--key', 'shop/old'))
-    guarded = json.loads(read('shop.json'))
-    guarded['principals']['managers'] = {'cy': {**guarded['principals']['owner']['team'], 'member': 'cy'}}
-    for guard in guarded['mutability'].keys() - {'narrow', 'transfer'}:
-        guarded['mutability'][guard]['approvals'] = {'of': ['managers/*'], 'at_least': 1, 'fresh_for': '15m'}
-    works('a template has a manager', shop.approve('shop-guarded', json.dumps(guarded)))
-    works('and a key', shop.create(1, 'guarded', 'shop-guarded.json'))
-    narrow = json.loads(read('shop.json'))
-    narrow['profiles']['shop'] = narrow['profiles'].pop('shop-v1')
-    narrow['principals']['apps']['shop']['profiles'] = ['shop']
-    narrow['operations'][0]['when'] = {'attested': {'profile': 'shop'}}
-    works('a rule requires the build that is named like the application', shop.approve('narrow', json.dumps(narrow)))
-    works('for one key', shop.create(1, 'narrow', 'narrow.json'))
-    done = team.at('ann', 'policy', 'set', '--key=narrow/*', '--application=shop', '--yes')
-    ok('which does not move, since the rule would then admit every build',
-       'rules has a profile named shop' in said(done) and team.does('ben', 'approve', '--json').strip() == '[]',
-       said(done))
-    signed = team.approval('ann', *MOVE)
-    os.rename(signed[1] + '/templates.json', 'templates.json')
-    refused('no key changes before the list is in force', team.at('ann', *MOVE, *signed), 'no key was changed')
-    ok('so the application goes on', shop.signs(1) and shop.profiles_of('shop/orders') == ['shop-v1', 'shop-v2'])
-    os.rename('templates.json', signed[1] + '/templates.json')
-    done = works('a folder of requests moves the keys', team.at('ann', *MOVE, *signed))
-    ok("it names the manager's key, which keeps working",
-       re.search('quorum alone may not.*\n.*shop-guarded/guarded', done) and shop.signs(1, 'guarded')
-       and shop.signs(2) and shop.listed() == ['shop-v1', 'shop-v2'], done)
-    shop.create(1, 'third')
-    shop.promote(3, ('--key', 'shop/third'))
-    refused("a key's further build does not get into the list", team.at('ann', *MOVE), 'the list lacks', 'shop/third')
-
-
-def move_after_retirement():
-    shop = Shop(Reference())
-    team = shop.team
-    shop.promote(2)
-    both = new_template()
-    shop.retire(1)
-    shop.create(2, 'after', both)
-    pid = next(iter(vaults().values()))['vault_pid']
-    team.at('ann', *MOVE)
-    os.kill(pid, signal.SIGSTOP)
-    done = shop.approve_waiting()
-    os.kill(pid, signal.SIGCONT)
-    ok('a move that misses a vault says what is left', done.returncode and 'keep working' in done.stderr, said(done))
-    ok('the application goes on', shop.signs(2) and shop.reads(2) and shop.signs(2, 'after'))
-    refused('the repeated command asks for the rest', team.at('ann', *MOVE), '3 waiting for approval')
-    works('which one approval completes', shop.approve_waiting())
-    ok('so that nothing is left', '3 already done' in said(team.at('ann', *MOVE)))
-    ok('the retired build is not listed', shop.listed() == ['shop-v2'] and not shop.signs(1, 'after'))
-
-
-def move_keeps_retirement():
-    shop = Shop(Reference())
-    team = shop.team
-    shop.promote(2)
-    for version in 1, 2:
-        shop.list_build(version)
-    works("version 1 is retired under the secrets' name alone", shop.retire(1, ('--key', 'shop-secrets/*')))
-    ok('so it still signs, and reads nothing', shop.signs(1) and not shop.reads(1))
-    refused('the secret does not move to a list that has that build', team.at('ann', *MOVE),
-            'would undo the retirement of shop-v1 from shop-secrets', '`pleiad profile retire --app shop shop-v1`',
-            'the template shop-secrets gets no reference')
-    works('the signing key moves', shop.approve_waiting())
-    ok('and the retirement stands', shop.profiles_of('shop/orders') == ['shop'] and not shop.reads(1) and shop.reads(2))
-    team.does('cy', 'profile', 'retire', '--app', 'shop', '--yes', 'shop-v1')
-    team.at('ann', *MOVE)
-    works('after the advised retirement, the secret moves too', shop.approve_waiting())
-    ok('and only version 2 reads it',
-       shop.profiles_of('shop-secrets/token') == ['shop'] and not shop.reads(1) and shop.reads(2))
-
-
-def move_keeps_other_principals_retired():
-    """A key without a template obeys every application's retirements only until it has a reference."""
-    shop = Shop(Reference())
-    team = shop.team
-    document = json.loads(read('shop.json'))
-    document['profiles']['shop-v2'] = json.loads(read(shop.profile(2)))
-    document['principals']['apps']['batch'] = {**document['principals']['apps']['shop'], 'profiles': ['shop-v2']}
-    team.does('ann', 'key', 'create', '--type=ed25519', '--name=loose')
-    change = 'policy', 'set', '--key=loose', '--yes', write('loose.json', json.dumps(document))
+    shop.list_build(1)
+    document = shop.policy_of('shop/orders')
+    document['profiles'] = json.loads(team.does('ann', 'policy', 'new', 'signing', '--application', 'shop'))['profiles']
+    document['principals']['apps']['shop']['profiles'] = ['shop']
+    change = 'policy', 'set', '--key=shop/orders', '--yes', write('referring.json', json.dumps(document))
     team.does('ann', *change, *team.approval('ann', *change))
-    team.does('ann', 'profile', 'promote', '--app', 'other', '--name', 'shop-v2', shop.profile(2), *team.quorum())
-    team.does('cy', 'profile', 'retire', '--app', 'other', '--yes', 'shop-v2')
-    move = 'policy', 'set', '--key=loose', '--application=shop', '--yes'
-    refused('the key does not move', team.at('ann', *move), 'would undo the retirement of shop-v2 from other')
-    team.does('cy', 'profile', 'retire', '--key=loose', '--yes', 'shop-v2')
-    team.at('ann', *move)
-    works('until that build is removed from it', shop.approve_waiting())
-    ok('so that it has only the reference', shop.profiles_of('loose') == ['shop'])
+    ok('the key serves the listed build alone',
+       shop.profiles_of('shop/orders') == ['shop'] and shop.signs(1) and not shop.signs(2))
+    shop.list_build(2)
+    ok('it follows the list, unlike a key with literal builds', shop.signs(2) and not shop.reads(2))
+    note, = shop.notes()
+    ok('the status names that key and a remedy', note.startswith('shop-secrets/token: the build shop-v2')
+       and '`pleiad profile stage --key shop-secrets/token' in note, note)
+    shop.promote(2, ('--key', 'shop-secrets/token'))
+    ok('which works', shop.reads(2) and not shop.notes(), shop.notes())
+    works('a listed build is retired', shop.retire(1))
+    ok('from all keys', not shop.signs(1) and not shop.reads(1) and shop.signs(2) and shop.listed() == ['shop-v2'])
 
 
 def sole_administrator():
@@ -350,26 +205,6 @@ def sole_administrator():
     works('with a quorum of one, a promotion adds the templates at once', shop.request_promotion(2))
     check_both_work(shop)
     works('and a key that it has missed is promoted later', shop.request_promotion(2, ('--key', 'shop/later')))
-    with Traffic(shop) as traffic:
-        works('a move takes one command', team.at('ann', *MOVE))
-    ok('and fails no call', not traffic.failures and shop.versions() == 3
-       and shop.profiles_of('shop/later') == ['shop'], traffic.failures)
 
 
-def released():
-    shop = Shop(Reference(), ARGUMENT)
-    shop.promote(2)
-    check_both_work(shop)
-    works('the release also takes the second template of a name', shop.create(1, 'both', new_template()))
-    shop.promote(2, ('--key', 'shop/later'))
-    shop.team.at('ann', *MOVE)
-    with Traffic(shop) as traffic:
-        works('its application is moved', shop.approve_waiting())
-    ok('without a failed call', not traffic.failures, traffic.failures)
-    works('it creates a key under its first template', shop.create(1, 'last'))
-    works('and under the one with the reference', shop.create(1, 'referring', new_template()))
-    works('it finds a moved key on a new machine', shop.create(1, 'orders', where=new_machine('third')))
-    works('and reshares a moved secret', shop.at(1, 'key', 'reshare', '--key=token'))
-
-
-play(globals()[ARGUMENT] if ARGUMENT.isidentifier() else released, end)
+play(globals()[sys.argv[1]], end)

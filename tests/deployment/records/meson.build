@@ -51,8 +51,7 @@ foreach name : ['intrusion', 'reshares', 'lists']
     env: reference_env + {'INTRUDER': intruder.full_path(), 'LYING_VAULT': vaultd_lying.full_path()},
     suite: ['e2e', 'plain'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
-foreach part : ['promotion', 'retirement', 'template_only', 'move', 'move_guards', 'move_after_retirement',
-                'move_keeps_retirement', 'move_keeps_other_principals_retired', 'sole_administrator']
+foreach part : ['promotion', 'retirement', 'template_only', 'reference', 'sole_administrator']
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
     suite: ['e2e', 'plain'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach

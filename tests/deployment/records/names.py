@@ -156,7 +156,7 @@ def planted(team, agent):
            answer[0] == 403 and name + ' was not created' in read(agent.log), answer)
     ok("the module's socket serves only the agents' own key",
        [agent.native(SIGN, name, b'text')[0] == 0 for name in ('own', 'planted')] == [True, False])
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'planted', '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', 'planted', '--json'))[0]['policy']
     document['operations'].append({'id': 'extra', 'to': ['owner/*'], 'allow': ['verify']})
     file, key = write('accepted.json', json.dumps(document)), ('--key', 'planted')
     approval = team.approval('ann', 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)

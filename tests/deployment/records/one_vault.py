@@ -90,7 +90,7 @@ class Team(held_team.Team):
     def admit_intruder(self, name):
         """The quorum makes the intruder's program a build of this secret, whose policy is then no template."""
         def show():
-            return json.loads(self.does('ann', 'policy', 'show', '--key', 'secret/' + name, '--json'))[0]['policy']
+            return json.loads(self.does('ann', 'policy', 'render', '--key', 'secret/' + name, '--json'))[0]['policy']
         document = show()
         document['profiles']['v2'] = json.loads(read(EVIL + '.profile'))
         for app in document['principals']['apps'].values():

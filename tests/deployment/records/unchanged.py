@@ -64,7 +64,7 @@ def findings(team):
     """The status without its times, and the secrets' names."""
     status = team.status('ann')
     return (items(status), status['status'], sorted(piece['command'] for piece in status['advice']),
-            said(team.at('agent2', 'kv', 'list', 'secret/')))
+            said(team.at('agent2', 'kv', 'get', 'secret/')))
 
 
 def agrees(team, event):

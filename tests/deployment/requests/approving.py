@@ -40,7 +40,7 @@ def with_quorum_of_three(team):
 
 def wider_policy(team, key, member):
     """The key's policy, with a rule that lets this member sign."""
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
     clients = document['principals']['clients']
     clients[member] = {**next(who for who in clients.values() if who.get('member') == 'ann'), 'member': member}
     document['operations'].append({'id': 'guest', 'allow': ['sign'], 'to': ['clients/' + member]})

@@ -10,22 +10,22 @@ from harness.waiting import CODE, Typed, approve, ask
 
 # These commands leave no request in the team's records. `*` is a noun that is a command by itself.
 NEVER = {
-    'agent': '*', 'approval': 'request nonce sign show verify list export', 'approve': '*', 'attest': 'verify',
-    'audit': 'compare follow read verify prove receipt', 'collateral': 'fetch preview status',
-    'completion': 'bash zsh names',
+    'agent': '*', 'approval': 'request sign show export', 'approve': '*', 'attest': 'verify',
+    'audit': 'compare follow read verify receipt', 'collateral': 'fetch status',
+    'completion': '*',
     'console': '*', 'constellation': 'init recover drill status backup', 'dev': 'build update lose status down',
-    'drill': '*', 'grant': 'issue amend apply show', 'identity': 'new show anchor certificate',
-    'image': 'settings enrol predict', 'import': 'prepare show seal load', 'join': '*',
+    'drill': '*', 'grant': 'issue amend apply show', 'identity': 'new show anchor',
+    'image': 'settings enrol predict', 'import': 'prepare seal load', 'join': '*',
     'key': 'create import access track attest verify-attestation status list describe',
-    'kv': 'get put list delete restore migrate',
+    'kv': 'get put delete restore migrate',
     'luks': 'format open bind unbind reshare hand-over set-descriptor list descriptor add-passphrase unlock check-root '
-            'predict stage',
-    'maintain': '*', 'move': '*', 'policy': 'new check render diff simulate what-if explain show',
+            'predict',
+    'maintain': '*', 'move': '*', 'policy': 'new check render diff simulate explain',
     'profile': 'stage list review', 'repair': '*', 'restore': '*',
-    'secret': 'new add list inspect send rotate-holders status derive exec', 'share': 'split combine',
+    'secret': 'new add inspect send rotate-holders status derive exec', 'share': 'combine',
     'sim': 'run measure', 'status': '*', 'team': 'init suspend apply show secret-id invite anchor',
-    'tee': 'show profile evidence launch predict digest', 'tpm': 'key ca certify measure predict',
-    'vault': 'list id verify status operator config backup', 'vault-list': 'sign show anchor', 'wrap': '*',
+    'tee': 'show profile launch digest', 'tpm': 'key certify measure',
+    'vault': 'list status operator backup', 'vault-list': 'sign', 'wrap': '*',
     'mac': '*', 'mac-verify': '*'}
 # These need hosts, custodians, a restore or an older team before they ask, and then ask as the rows of `roster` do.
 ASK_AS_ROSTER = {'constellation': 'add update resume confirm', 'dev': 'up', 'team': 'found custodians upgrade'}
@@ -87,7 +87,7 @@ def make_items():
 
 
 def changed_policy(key):
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
     document['operations'].append({'id': 'more', 'allow': ['describe'], 'to': ['owner/*']})
     return write(team.new_name('policy'), json.dumps(document))
 

@@ -60,7 +60,7 @@ class Shop(Reference):
         self.does('ann', 'team', 'add', '--policy', 'shop.json', 'shop', *self.quorum())
 
     def policy_of(self, key):
-        return json.loads(self.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+        return json.loads(self.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
 
     def records(self, *args):
         program = os.path.dirname(PLEIAD) + '/../tests/deployment/requests/descriptor_records'
@@ -284,8 +284,6 @@ def policies():
     for keys in TOKEN, 'shop/*':
         refused(f'{keys} does not get the template',
                 team.at('ann', 'policy', 'set', '--key', keys, '--yes', 'shop.json'), 'would no longer accept')
-    done = team.at('ann', 'policy', 'set', '--key', 'shop*/*', '--application', 'shop', '--yes')
-    ok('a move to the list has nothing to do', done.returncode == 0 and 'keeps its own' not in said(done), said(done))
     ok('nothing has changed or waits', team.policy_of(TOKEN) == given and not waiting(team))
     team.reads('and the application reads it', 'given')
 

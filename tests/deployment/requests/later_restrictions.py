@@ -56,7 +56,7 @@ class Case:
         return 'active' not in self.team.at('ann', 'key', 'status', '--key', self.key).stdout
 
     def admits(self, member):
-        return f'"{member}"' in self.team.at('ann', 'policy', 'show', '--key', self.key, '--json').stdout
+        return f'"{member}"' in self.team.at('ann', 'policy', 'render', '--key', self.key, '--json').stdout
 
     def is_listed(self):
         builds = json.loads(self.team.does('ann', 'profile', 'list', '--app', 'shop', '--json'))
@@ -282,7 +282,7 @@ def choices():
         case = Case(team)
         right = '--to', 'agent2', '--op', 'unwrap'
         case.approved(*case.on_key('allow', *right))
-        document = json.loads(team.does('ann', 'policy', 'show', '--key', case.key, '--json'))[0]['policy']
+        document = json.loads(team.does('ann', 'policy', 'render', '--key', case.key, '--json'))[0]['policy']
         document['mutability']['narrow'] = {'by': ['owner/*']}
         case.approved('policy', 'set', '--key', case.key, '--yes', write('strict.json', json.dumps(document)))
         asking = route(team, case.on_key('disallow', *right))

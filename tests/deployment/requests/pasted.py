@@ -109,7 +109,7 @@ def secrets(team):
     team.does('agent1', 'kv', 'put', 'secret/db', input=value)
     for path in 'secret/db\r', 'secret/db\u009b', 'secret/\u202ebd':
         refused(f'the new path {path!a}', team.at('agent1', 'kv', 'put', path, input=value), 'control character')
-    ok('no second secret exists', team.does('agent1', 'kv', 'list', 'secret').split() == ['db'])
+    ok('no second secret exists', team.does('agent1', 'kv', 'get', 'secret').split() == ['db'])
     deep = '{"a":' + '[' * 9000 + ']' * 9000 + '}'
     refused('deep nesting', team.at('agent1', 'kv', 'put', 'secret/deep', input=deep), 'nested')
     refused('an administrator is told how to store a secret', team.at('ann', 'kv', 'put', 'secret/db', input=value),

@@ -228,7 +228,7 @@ def supplemented_policy():
     team = Team()
     team.does('ann', 'team', 'add', '--group', 'agents', 'uma=' + team.join('uma'), *team.quorum())
     team.does('agent1', 'key', 'create', '--type=p256', '--name=model', '--policy', policy('transit'))
-    document = json.loads(team.does('ann', 'policy', 'show', '--key=model', '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key=model', '--json'))[0]['policy']
     courier = Courier(team, 'uma', team.endpoints)
 
     def creates():

@@ -304,7 +304,7 @@ def reasons():
         if 'NO_POST_QUANTUM' in done.stderr:
             skip(kind, 'OpenSSL is older than 3.5')
             continue
-        shown = team.does('ann', 'import', 'show', '--offer', kind)
+        shown = team.does('ann', 'import', 'seal', '--dry-run', '--offer', kind)
         ok(f'prepare and show say why an offline {kind} key will be whole',
            f'will be whole in each of its vaults, because {reason}' in done.stderr and reason in shown and
            ('--threshold 2' in done.stderr) == (kind in splittable), said(done))

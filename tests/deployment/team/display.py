@@ -129,7 +129,7 @@ def displays(was, rosters):
             write(f'{folder}/{i}', canonical(request(was, now)))
         except KeyError:  # a required member was removed
             pass
-    shown = {each['file']: each['display'] for each in json.loads(pleiad('approval', 'list', '--json', folder))}
+    shown = {each['file']: each['display'] for each in json.loads(pleiad('approval', 'show', '--json', folder))}
     return [shown.get(str(i)) for i in range(len(rosters))]
 
 

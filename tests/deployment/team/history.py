@@ -198,15 +198,14 @@ LISTINGS = {
     'key access': ('ann', ['--key=cold,gone'], [r'cold\b.*\n.*frozen', r'gone\b.*\n.*deleted', SUSPENDED]),
     'key access --all': ('ann', [], [r'^  cold\n +frozen', r'^  warm\n(?! +(frozen|deleted))', SUSPENDED]),
     'drill': ('ann', ['--all'], [FROZEN, DELETED]),
-    'kv list': ('agent1', ['secret'], [r'db +\(deleted\)']),
+    'kv get': ('agent1', ['secret'], [r'db +\(deleted\)']),
 }
-# A script reads this mark from `kv get` instead.
-TERMINAL_ONLY = {'kv list': 1}
+# A script reads this mark from `kv get` of the secret instead.
+TERMINAL_ONLY = {'kv get': 1}
 # These show files, documents or machines, which nobody retires, suspends, freezes or deletes.
-WITHOUT_STATES = {'approval list', 'approval show', 'collateral status', 'constellation status', 'dev status',
-                  'grant show', 'identity show', 'import show', 'luks list', 'policy show', 'secret list',
-                  'secret status', 'tee show', 'vault list', 'vault status', 'vault-list show',
-                  'approval nonce', 'approval sign', 'policy render', 'profile review', 'secret inspect'}
+WITHOUT_STATES = {'approval show', 'collateral status', 'constellation status', 'dev status', 'grant show',
+                  'identity show', 'luks list', 'secret status', 'tee show', 'vault list', 'vault status',
+                  'approval sign', 'policy render', 'profile review', 'secret inspect'}
 PAGES = {
     'suspensions': lambda page: [each['member'] for each in page['suspensions']] == ['agent2'],
     'builds': lambda page: [(each['state'], each.get('by')) for each in page['builds']] == [('retired', 'cy')],
@@ -218,8 +217,9 @@ PAGES = {
 def listing_commands(team):
     nouns = re.findall(r'^  pleiad (\S+)', team.does('ann', '--help', '--all'), re.M)
     lists = r'(?=(?:\S+ +)?(?:list|show|status|describe|access)\b)'  # in its name, or first in its description
-    return {'status', 'drill', 'key access --all'} | {f'{noun} {verb}' for noun in nouns for verb in re.findall(
-        rf'^  pleiad {noun} {lists}([a-z-]+) ', team.does('ann', noun, '--help'), re.M)}
+    return {'status', 'drill', 'key access --all', 'kv get'} | {
+        f'{noun} {verb}' for noun in nouns
+        for verb in re.findall(rf'^  pleiad {noun} {lists}([a-z-]+) ', team.does('ann', noun, '--help'), re.M)}
 
 
 def listings():

@@ -44,7 +44,7 @@ def suspension():
     refused('they create no key', team.at('dev', 'key', 'create', '--type', 'ed25519', '--name', 'x'), 'suspended')
     refused('the agent reads no secret', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
     refused('and writes none', team.at('agent1', 'kv', 'put', 'secret/db', input='{"a": "b"}'), 'suspended')
-    refused('and lists none', team.at('agent1', 'kv', 'list', 'secret/'), 'suspended')
+    refused('and lists none', team.at('agent1', 'kv', 'get', 'secret/'), 'suspended')
     works('the other agent reads it', team.at('agent2', 'kv', 'get', 'secret/db'))
     ok('Ann signs at every replica', len(team.signers('release')) == 3)
     ok('the status names the signer, the member and the remedy',
@@ -308,7 +308,7 @@ def other_owner():
     away = team.hosts[0]
 
     def approved(name, change):
-        document = json.loads(team.does('ann', 'policy', 'show', '--key', name, '--json'))[-1]['policy']
+        document = json.loads(team.does('ann', 'policy', 'render', '--key', name, '--json'))[-1]['policy']
         change(document)
         command = 'policy', 'set', '--key', name, '--yes', write(team.new_name('policy'), json.dumps(document))
         return *command, *team.approval('ann', *command)
@@ -318,7 +318,7 @@ def other_owner():
         document['owner_quorum'] = 1
 
     def versions(name):
-        return {row['version'] for row in json.loads(team.does('ann', 'policy', 'show', '--key', name, '--json'))}
+        return {row['version'] for row in json.loads(team.does('ann', 'policy', 'render', '--key', name, '--json'))}
 
     for name in 'frozen', 'widened', 'open':
         team.create(name)

@@ -489,7 +489,7 @@ def keys():
     allow = 'key', 'allow', '--key=ed25519', '--to=agent1', '--op'
     check_key('update_policy', ask(*allow, 'sign'), 'let agent1 sign with the key ed25519',
               ask(*allow, 'sign,rotate'), 'sign with and rotate')
-    policy = json.loads(team.does('ann', 'policy', 'show', '--key=ed25519', '--json'))[0]['policy']
+    policy = json.loads(team.does('ann', 'policy', 'render', '--key=ed25519', '--json'))[0]['policy']
     policy['operations'].append({'id': 'more', 'allow': ['sign'], 'to': ['managers/admins']})
     policy['lifecycle']['recoverable'] = False
     text = shown('key-policy', ask('policy', 'set', '--key=ed25519', write('policy.json', json.dumps(policy))))
@@ -511,7 +511,7 @@ def gift():
         write(DUMP + '/key-gift.txt', text)
     is_short('gift', text, 'give the application mailer the secret password', 12)
     ok('gift: it has no JSON or inner name', not re.search(JSON_OR_INNER_NAME, text), text)
-    policy = json.loads(team.does('ann', 'policy', 'show', '--key=mailer/password', '--json'))[0]['policy']
+    policy = json.loads(team.does('ann', 'policy', 'render', '--key=mailer/password', '--json'))[0]['policy']
     policy['operations'][0]['to'].append('managers/admins')
     team.does('ann', 'key', 'split', '--name=app.mailer..token', input='secret')
     mark = 'given-' + hashlib.sha256(b'pleiad given secret 1\0app.mailer..token').hexdigest()[:24]

@@ -94,7 +94,7 @@ def reconnected(ally, before):
     ok('but no more for her', not signs())
     attempts('afterwards')
     ok('it has the same keys as before, in the same states', keys_at(ally) == before, before, keys_at(ally))
-    for name, *command in [('a policy', 'policy', 'show'), ('a log', 'audit', 'read')]:
+    for name, *command in [('a policy', 'policy', 'render'), ('a log', 'audit', 'read')]:
         done = at('cy', *command, '--key', 'cy/keys/hers.key', *QUICK)
         ok(f'she cannot read {name}', done.returncode not in (0, 2), said(done))
     ok('no vault lists a key for her', 'ed25519' not in at('cy', 'key', 'list', '--json', *QUICK).stdout)

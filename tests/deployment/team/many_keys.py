@@ -116,7 +116,7 @@ def signing():
     ok('the same command does the rest', found == {'old-1': 'already', 'old-2': 'changed'}, text)
     ok('only those keys are deleted', (states('old-2'), states('prod')) == ({'deleted'}, {'active'}))
 
-    large = json.loads(team.does('ann', 'policy', 'show', '--key', 'prod', '--json'))[0]['policy']
+    large = json.loads(team.does('ann', 'policy', 'render', '--key', 'prod', '--json'))[0]['policy']
     for i in range(40):
         large['principals']['clients'][f'c{i}'] = {'kind': 'key', 'spki_sha256': f'{i + 1:064x}'}
     large['operations'].append({'id': 'all', 'allow': ['sign'], 'to': ['clients/*', 'managers/admins']})
@@ -160,7 +160,7 @@ def commands(change=in_three_commands):
     first, second, third, _ = constellation.vaults()
     singles, one = ['m1', 'm2'], ('--key', 'm?')
     create(*singles, options=('--replicas', '1', '--vault', first))
-    strict = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
+    strict = json.loads(team.does('ann', 'policy', 'render', '--key', 'a', '--json'))[0]['policy']
     strict['mutability']['transfer'] = {'by': ['owner/*']}
     for rule in strict['operations']:
         rule['allow'] = [op for op in rule['allow'] if op != 'rotate']
@@ -336,7 +336,7 @@ def moved():
     first, second, *_ = constellation.vaults()
     create('m1', 'm2', options=('--replicas', '1', '--vault', first))
     team.does('ann', 'sign', '--key', 'm1', input='text')
-    swapped = json.loads(team.does('ann', 'policy', 'show', '--key', 'm1', '--json'))[0]['policy']
+    swapped = json.loads(team.does('ann', 'policy', 'render', '--key', 'm1', '--json'))[0]['policy']
     for rule in swapped['operations']:
         rule['allow'] = ['unwrap' if op == 'sign' else op for op in rule['allow']]
     team.does('ann', 'policy', 'set', '--key', 'm?', write('swapped.json', json.dumps(swapped)), '--out', 'swap')
@@ -381,7 +381,7 @@ def unfinished():
     create(*names, 'probe', options=('--replicas', '4'))
     access = *keys, '--to', 'cy', '--op', 'sign', '--yes'
     team.does('ann', 'key', 'allow', *access, *team.approval('ann', 'key', 'allow', *access))
-    strict = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
+    strict = json.loads(team.does('ann', 'policy', 'render', '--key', 'a', '--json'))[0]['policy']
     strict['mutability']['narrow'] = {'by': ['owner/*']}
     for rule in strict['operations']:
         rule['allow'] = [op for op in rule['allow'] if op != 'rotate']

@@ -274,7 +274,7 @@ def later(team):
     agent = Agent('again', '--dir=shop', *AGENT)
     agent.put('encrypt/fresh', plaintext='aGk=')
     ok("it fetches a replaced policy, and ignores a copy that lacks the roster's digest",
-       '"renamed"' in team.does('ann', 'policy', 'show', '--key', 'fresh', '--json'), read(agent.log))
+       '"renamed"' in team.does('ann', 'policy', 'render', '--key', 'fresh', '--json'), read(agent.log))
     reader = Agent('reader', '--dir=shop', '--kv', 'secret')
     ok('without the option it still writes no secret',
        reader.http('PUT', '/v1/secret/data/db', '{"data": {}}')[0] == 400)

@@ -69,10 +69,10 @@ def settings():
        team.call('mail', 'GET', 'secret/data/mail-typed')[1]['metadata']['deletion_time'])
     for who in team.agents:
         listed = team.call(who, 'LIST', 'secret/metadata/')[1]['keys']
-        ok(f'{who} lists only its own secrets', listed == team.does(who, 'kv', 'list', 'secret').split() and
+        ok(f'{who} lists only its own secrets', listed == team.does(who, 'kv', 'get', 'secret').split() and
            {name.split('-')[0] for name in listed} == {who}, listed)
     ok('an administrator lists all',
-       {name.split('-')[0] for name in team.does('ann', 'kv', 'list', 'secret').split()} == set(team.agents))
+       {name.split('-')[0] for name in team.does('ann', 'kv', 'get', 'secret').split()} == set(team.agents))
 
 
 def histories():

@@ -28,7 +28,7 @@ class Team(Reference):
         self.by_quorum('policy', 'set', '--key', name, '--yes', self.file_of(document))
 
     def policy_of(self, key):
-        return json.loads(self.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+        return json.loads(self.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
 
     def file_of(self, document):
         return write(self.new_name('policy'), json.dumps(document))

@@ -67,7 +67,7 @@ def one_key():
     request = ask('key', 'allow', '--key', 'a', '--to', 'pleiad.agents', '--op', 'sign')
     reads('so does a right of a group', shown(request), 'the group pleiad.agents (now agent1, agent2) could then sign')
 
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', 'a', '--json'))[0]['policy']
     others = json.loads(json.dumps(document))
     others['principals']['managers']['admins']['group'] = 'pleiad.agents'
     reads("another group in a manager's place gets the manager's acts",

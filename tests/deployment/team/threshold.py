@@ -81,7 +81,7 @@ def reshares(ours, theirs, agent):
 def defaults():
     ok('a roster has no threshold unless one is set', 'threshold' not in roster())
     at('ann', 'team', 'set', '--threshold', '2', '--out', 'default.json')
-    shown = said(at('ben', 'approval', 'verify', 'default.json'))
+    shown = said(at('ben', 'approval', 'show', 'default.json'))
     ok('those who sign a default are shown it', 'threshold keys that 2 vaults' in shown, shown)
     does('ben', 'approval', 'sign', '--yes', 'default.json', '--out', 'default.signed')
     pleiad('team', 'apply', 'default.signed')

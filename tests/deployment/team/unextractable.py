@@ -40,14 +40,14 @@ def holders(key):
 
 
 def change(team, key, field, members):
-    policy = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    policy = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
     old = policy.get(field, type(members)())
     policy[field] = old + members if isinstance(members, list) else {**old, **members}
     return as_quorum(team, 'policy', 'set', '--yes', '--key', key, write(team.new_name('policy'), json.dumps(policy)))
 
 
 def policy_changes(team):
-    default = json.loads(team.does('ann', 'policy', 'show', '--key', 'default', '--json'))[0]['policy']
+    default = json.loads(team.does('ann', 'policy', 'render', '--key', 'default', '--json'))[0]['policy']
     quorum = {'by': ['owner/*']}
     for field, members in (
             ('vault_profiles', {'ours': json.loads(read(HOME + '/vaults.profile'))}),

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`pleiad policy what-if` and `simulate` decide as the vaults do when a team's members approve a signature. TAP."""
+"""`pleiad policy simulate` and `simulate` decide as the vaults do when a team's members approve a signature. TAP."""
 import copy
 import json
 
@@ -38,23 +38,23 @@ def what_if(team, base):
                                       ('a policy without signing', None, {('sign', 'deny')}),
                                       ('a third approval', approvals(3), {('sign', 'deny')}),
                                       ("counting the caller's approval", approvals(2, self=True), {('sign', 'allow')})):
-        done = team.at('ann', 'policy', 'what-if', '--json', '--key=release', signing_when(base, condition))
+        done = team.at('ann', 'policy', 'simulate', '--json', '--key=release', signing_when(base, condition))
         found = {(group['op'], group['now']) for group in json.loads(done.stdout)}
         ok(f'what-if judges {what}', found == expected and done.returncode == len(expected), said(done))
     ok('it names what it cannot compare', '`update_policy` were not compared' in done.stderr, said(done))
     for what, condition in (('a confirmation', {'step_up': {'fresh_for': '15m'}}),
                             ('a vendor', {'vault': {'vendor': 'amd'}})):
-        done = team.at('ann', 'policy', 'what-if', '--key=release', signing_when(base, condition))
+        done = team.at('ann', 'policy', 'simulate', '--key=release', signing_when(base, condition))
         ok(f'it does not guess {what}', done.returncode == 0 and '`sign` were not compared' in done.stderr
            and 'more could not be compared' in done.stdout, said(done))
 
 
 def other_keys(team):
     def ask(key, without=None):
-        document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+        document = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
         for rule in document['operations']:
             rule['allow'] = [op for op in rule['allow'] if op != without]
-        return team.at('ann', 'policy', 'what-if', '--json', '--key', key, write('other.json', json.dumps(document)))
+        return team.at('ann', 'policy', 'simulate', '--json', '--key', key, write('other.json', json.dumps(document)))
 
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=threshold')
     team.does('ann', 'key', 'rotate', '--key=threshold')
@@ -95,7 +95,7 @@ def simulate(team, base):
 def test():
     team = Reference()
     team.does('ann', 'key', 'create', '--type=ed25519', '--name=release', '--replicas=1')
-    base = json.loads(team.does('ann', 'policy', 'show', '--key=release', '--json'))[0]['policy']
+    base = json.loads(team.does('ann', 'policy', 'render', '--key=release', '--json'))[0]['policy']
     what_if(team, base)
     other_keys(team)
     simulate(team, base)

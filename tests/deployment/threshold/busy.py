@@ -16,7 +16,7 @@ def create_keys(team):
     usual = policy('transit')
     for name, kind in {'release': 'ed25519', 'orders': AES, 'invoices': AES, 'counted': AES}.items():
         team.does('agent1', 'key', 'create', '--name', name, '--type', kind, '--threshold', '2', '--policy', usual)
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'counted', '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', 'counted', '--json'))[0]['policy']
     file = write('counted.json', json.dumps({**document, 'quotas': [QUOTA]}))
     approval = team.approval('ann', 'approval', 'request', '--key', 'counted', '--op', 'update-policy',
                              '--policy', file)

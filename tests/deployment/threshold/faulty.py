@@ -90,7 +90,7 @@ def policies():
         return json.loads(pleiad('key', 'attest', '--key', 'signer', *ANCHOR))['members']
 
     before = members()
-    policy = json.loads(pleiad('policy', 'show', '--key', 'signer', '--json', *ANCHOR))[0]['policy']
+    policy = json.loads(pleiad('policy', 'render', '--key', 'signer', '--json', *ANCHOR))[0]['policy']
     policy['operations'][0]['allow'].remove('rotate')
     pleiad('policy', 'set', '--key', 'signer', '--yes', *ANCHOR, write('policy.json', json.dumps(policy)))
     mixed = {'typ': 'pleiad-threshold-attestation-1', 'members': members()[:3] + before[3:]}

@@ -17,7 +17,7 @@ def vaults(team):
 def rent(team, old):
     """Replaces this vault by one at the provider, and returns the new one's id."""
     new = Rented(team, 'ann')
-    evidence = json.loads(team.does('ann', 'vault', 'verify', '--json', new.endpoint))
+    evidence = json.loads(team.does('ann', 'vault', 'status', '--json', new.endpoint))['evidence']
     before = vaults(team)
     team.does('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old,
               '--measurement', evidence['main_measurement'], *team.quorum())

@@ -82,11 +82,11 @@ def leaver(_):
 
 
 def addition(_):
-    refused('another administrator learns where the enrolment key is', at('ben', 'tpm', 'ca'), 'the first host')
+    refused('another administrator learns where the enrolment key is', at('ben', 'tpm', 'certify', '--self'), 'the first host')
     refused('set needs something to do', at('ann', 'constellation', 'set'), 'roots/tpm')
     path = write('.pleiad/roots/tpm/next.pem', 'no certificate')
     refused('a damaged certificate is named', at('ann', 'constellation', 'set'), 'next.pem')
-    pleiad('tpm', 'ca', '--dir', 'next', '--out', path)
+    pleiad('tpm', 'certify', '--self', '--dir', 'next', '--out', path)
     at('ann', 'constellation', 'set', '--yes', '--out', 'request.json')
     ok('one administrator adds no authority', accepted() == ['custom-tpm'])
     write('next.pub', must('openssl', 'x509', '-in', path, '-noout', '-pubkey'))
@@ -162,7 +162,7 @@ def update(hosts):
 def mistake(hosts):
     """A host gets another authority and another build at once."""
     host = hosts[0]
-    pleiad('tpm', 'ca', '--dir', 'third', '--out', '.pleiad/roots/tpm/third.pem')
+    pleiad('tpm', 'certify', '--self', '--dir', 'third', '--out', '.pleiad/roots/tpm/third.pem')
     pleiad('constellation', 'set', '--yes', *QUORUM)
     host.restart('third', updates=True)
     build = write('next.profile', pleiad('tee', 'profile', env=host.env))

@@ -17,7 +17,7 @@ def outcomes(done):
 
 
 def policy(name):
-    return c.json("policy", "show", "--key", name)[0]["policy"]
+    return c.json("policy", "render", "--key", name)[0]["policy"]
 
 
 def key_of(person):
@@ -52,7 +52,7 @@ def old_application():
 
 def terms(hosts):
     return {"min_svn": 1, "tcb": ["UpToDate"], "collateral_max_age": "90d",
-            "platforms": [c.json("vault", "verify", host.endpoint)["platform"] for host in hosts]}
+            "platforms": [c.json("vault", "status", host.endpoint)["evidence"]["platform"] for host in hosts]}
 
 
 def has_terms(name, profiles, wanted):
@@ -65,7 +65,7 @@ def narrow_profile(four):
     c.write("limits.json", b'{"limits": {"log_days": 60}}')
     c.must("constellation", "set", "--with", "limits.json")
     has_terms("a sole owner's change keeps the profile's terms",
-              c.json("vault-list", "show")["statement"]["vault_profiles"], terms(four))
+              c.json("vault", "list", "--signed")["statement"]["vault_profiles"], terms(four))
 
 
 def set_up():

@@ -19,7 +19,7 @@ def test():
     team = Reference()
     team.take_over_hosts()
     until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
-    machines = [json.loads(team.does('ann', 'vault', 'verify', host.endpoint, '--json'))['platform']
+    machines = [json.loads(team.does('ann', 'vault', 'status', host.endpoint, '--json'))['evidence']['platform']
                 for host in team.hosts]
     machines[0] = machines[0].upper()
     request, profile = request_update(team, 'ab' * 32)

@@ -172,7 +172,7 @@ def spares():
 def running():
     """Two vaults are lost, and the others keep running. Two administrators are the quorum."""
     four = found()
-    policy = c.json("policy", "show", "--key", "release")[0]["policy"]
+    policy = c.json("policy", "render", "--key", "release")[0]["policy"]
     policy["principals"]["owner"]["other"] = {"kind": "key", "spki_sha256": "ab" * 32}
     c.write("shared.json", json.dumps({**policy, "owner_quorum": 1}).encode())
     c.must("key", "create", "--type", "ed25519", "--name", "shared", "--replicas", "4")
@@ -224,7 +224,7 @@ def restarted():
     signature = signs().stdout
     new, command = lose(*four[:2], keep_address=True)
     restart(*four[2:])
-    done = c.run("vault", "verify", four[2].endpoint)
+    done = c.run("vault", "status", four[2].endpoint)
     ok("a survivor that waits still refuses other clients", b"WITNESSES_AWAITED" in done.stderr, done.stderr)
     shown = json.loads(c.run("team", "show", "--json").stdout)
     ok("and confirms no roster", shown["confirmed"] is False, shown)
@@ -326,7 +326,7 @@ def pinned():
     new, command = lose(*four[:2])
     refused("a recovery with pinned witnesses", "CONFIG_PINNED", *command, "--yes")
     document = config()
-    log = c.json("vault", "verify", four[2].endpoint)["log_key"]
+    log = c.json("vault", "status", four[2].endpoint)["evidence"]["log_key"]
     document["config"].update(serial=9, vault_witnesses="rotating",
                               survivors=[{"log": log, "size": 1, "root": "00" * 32}])
     answer = curl(four[2], "/v1/config", document)

@@ -55,7 +55,7 @@ def usable(name):
 
 
 def measurement(host):
-    return c.json("vault", "verify", host.endpoint)["main_measurement"]
+    return c.json("vault", "status", host.endpoint)["evidence"]["main_measurement"]
 
 
 def set_up():
@@ -132,7 +132,7 @@ def replace(operator, four):
     for name in "a rebuilt host replaces its vault", "which is not undone by a repetition":
         changes(name, members, "add", rebuilt.endpoint, "--replace", rebuilt.endpoint)
     usable("no key is frozen")
-    successors = c.json("vault-list", "show")["statement"]["successors"]
+    successors = c.json("vault", "list", "--signed")["statement"]["successors"]
     ok("the new vault is the successor", successors == [{"from": four[0].id, "to": rebuilt.id}], successors)
 
     for host in members:  # as a host can, to replay an older list
@@ -141,7 +141,7 @@ def replace(operator, four):
     os.mkdir(c.path("app"), 0o700)
     os.symlink(c.path("home", "authority"), c.path("app", "authority"))
     c.write("app/vault-list.json", old_list)
-    show = ["vault-list", "show", "--dir", "app", "--anchor", "home/anchor.json"]
+    show = ["vault", "list", "--signed", "--dir", "app", "--anchor", "home/anchor.json"]
     ok("an older list is refused even if every host withholds the new one",
        b"VAULT_LIST_UNCONFIRMED" in c.run(*show).stderr)
     changes("resume publishes the list again", members, "resume")
@@ -180,7 +180,7 @@ def remove(operator, members):
     refused("an unconfirmed removal", "--yes", "remove", members[1].id[:8])
     for sources in members[:2], members[1:2]:
         options = [word for host in sources for word in ("--source", host.endpoint)]
-        c.write("home/anchor.json", c.must("vault-list", "anchor", *options).stdout)
+        c.write("home/anchor.json", c.must("identity", "anchor", "--follow", *options).stdout)
         warned = b"last address" in c.run("constellation", "remove", members[1].id[:8]).stderr
         ok(f"it warns only if an anchor's last address goes, of {len(sources)}", warned == (len(sources) == 1))
     removal = ["remove", members[1].id[:8], "--yes"]
@@ -254,7 +254,7 @@ def minimum(team):
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     two, old = [new_host(operator, "snp"), new_host(operator)], new_host(operator, "snp", tcb="OutOfDate")
-    version = c.json("vault", "verify", two[0].endpoint)["tcb_snp"]
+    version = c.json("vault", "status", two[0].endpoint)["evidence"]["tcb_snp"]
     option, force = ["--min-tcb", f"tcb_snp={version}"], ["--yes", "--force"]
     for text in "24", "vmpl=1", "tcb_snp", "tcb_snp=", "tcb_snp=256", "Venice.tcb_snp=1", "current_mitigations=0xg":
         refused("--min-tcb " + text, "as in tcb_snp=24", "set", "--min-tcb", text)

@@ -116,12 +116,12 @@ def keeps_terms():
     write(HOME + '/vaults.profile', json.dumps({**json.loads(read(HOME + '/vaults.profile')), **terms}))
     pleiad('vault-list', 'sign')
     pleiad('dev', 'up', '--replace', '3')
-    profiles = json.loads(pleiad('vault-list', 'show', '--json'))['statement']['vault_profiles']
+    profiles = json.loads(pleiad('vault', 'list', '--signed', '--json'))['statement']['vault_profiles']
     ok("a replacement keeps the profile's terms", all(terms.items() <= p.items() for p in profiles), profiles)
 
 
 def keeps_platforms():
-    platforms = [json.loads(pleiad('vault', 'verify', v['endpoint'], '--json'))['platform'] for v in hosts().values()]
+    platforms = [json.loads(pleiad('vault', 'status', v['endpoint'], '--json'))['evidence']['platform'] for v in hosts().values()]
     profile = json.loads(read(HOME + '/vaults.profile'))
     for name, some in ('vaults', platforms[:2]), ('vaults-next', platforms[2:]):
         write(f'{HOME}/{name}.profile', json.dumps({**profile, 'platforms': some}))

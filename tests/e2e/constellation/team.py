@@ -56,7 +56,7 @@ def set_up():
     ok("and without a sole owner's files", not {"owner.pem", "operator.pem", "vault-list.json", "constellation.json",
                                                 "vaults"} & set(os.listdir(c.path("home"))))
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
-    policy = c.json("policy", "show", "--key", "db")[0]["policy"]
+    policy = c.json("policy", "render", "--key", "db")[0]["policy"]
     policy["principals"]["owner"]["other"] = {"kind": "key", "spki_sha256": "ab" * 32}
     c.write("shared.json", json.dumps({**policy, "owner_quorum": 1}).encode())
     c.must("key", "split", "--name", "shared", "-k", "2", "-n", "4", stdin=SECRET)
@@ -64,8 +64,8 @@ def set_up():
     c.write("limits.json", b'{"limits": {"log_days": 90}}')
     changes("one administrator changes a setting", four, "set", "--with", "limits.json")
     ok("and the roster then accepts only the new configuration", accepted_configurations() == {roster()["config"]})
-    for args, instead in ((["vault-list", "sign"], "pleiad constellation"), (["vault-list", "show"], "team show"),
-                          (["vault-list", "anchor"], "team anchor"), (["identity", "new"], "--out"),
+    for args, instead in ((["vault-list", "sign"], "pleiad constellation"), (["vault", "list", "--signed"], "team show"),
+                          (["identity", "anchor", "--follow"], "team anchor"), (["identity", "new"], "--out"),
                           (["grant", "issue", "--policy", "limits.json"], "team add --policy")):
         done = c.run(*args)
         ok(f"{' '.join(args[:2])} names what a team uses instead",

@@ -11,7 +11,7 @@ STANDBY = "5b" * 16
 
 
 def machines(hosts):
-    return [c.json("vault", "verify", host.endpoint)["platform"] for host in hosts]
+    return [c.json("vault", "status", host.endpoint)["evidence"]["platform"] for host in hosts]
 
 
 def owners_profile():

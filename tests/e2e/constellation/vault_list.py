@@ -28,7 +28,7 @@ def refused(name, done, code):
 
 
 def show(anchor="anchor.json"):
-    return c.run("vault-list", "show", "--json", "--dir", "app", "--anchor", anchor)
+    return c.run("vault", "list", "--signed", "--json", "--dir", "app", "--anchor", anchor)
 
 
 def serial(done):
@@ -89,8 +89,9 @@ def one_reader():
        listed("copy") == everything and done.returncode == 0, done.stderr)
     c.write("copy/vaults", everything[0].encode() + b"@moved:1\n")
     ok("the file `vaults` changes an address, but removes no signed vault",
-       listed("copy") == everything and c.json("vault", "id", "moved", "--dir", "copy")["vault_id"] == everything[0])
-    refused("a host with several vaults names none", c.run("vault", "id", "127.0.0.1"), "4 of the folder's")
+       listed("copy") == everything and c.json("vault", "list", "moved", "--dir", "copy")[0]["vault_id"] == everything[0])
+    ok("a host selects all its vaults", len(c.json("vault", "list", "127.0.0.1")) == 4)
+    refused("and the start of its name selects none", c.run("vault", "list", "127.0.0"), "none of the folder's")
     os.remove(c.path("copy", "vault-list.json"))
     ok("a folder without a list has the vaults of that file", listed("copy") == everything[:1])
 
@@ -141,7 +142,7 @@ def refusals():
     text = c.read("home/vault-list.json")
     c.write("app/vault-list.json", b"\xef\xbb\xbf" + json.dumps(json.loads(text), indent=2).encode() + b"\r\n")
     ok("a list may be reformatted", serial(show()) == 5, show())
-    c.write("later.json", c.must("vault-list", "anchor", "--min-serial", "6").stdout)
+    c.write("later.json", c.must("identity", "anchor", "--follow", "--min-serial", "6").stdout)
     refused("an anchor's minimum serial is enforced", show("later.json"), "VAULT_LIST_OLD")
     c.write("sourceless.json", json.dumps(dict(json.loads(c.read("anchor.json")), sources=[])).encode())
     c.write("app/vault-list.json", text.replace(b'"serial":5', b'"serial":9'))
@@ -166,7 +167,7 @@ def refusals():
     refused("a vault refuses an older list", c.run("vault-list", "sign"), "VAULT_LIST_OLD")
     c.write("home/vault-list.json", b"")
     c.env["PLEIAD_VAULT_LIST"] = v[3]["endpoint"]
-    c.write("home/vault-list.json", c.must("vault-list", "show", "--anchor", "anchor.json", "--json").stdout)
+    c.write("home/vault-list.json", c.must("vault", "list", "--signed", "--anchor", "anchor.json", "--json").stdout)
     del c.env["PLEIAD_VAULT_LIST"]
     ok("a lost list is restored from the vaults", serial(c.run("vault-list", "sign", "--json")) == 7)
     os.remove(c.path("home", "vaults-next.profile"))

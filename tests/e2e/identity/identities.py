@@ -97,7 +97,7 @@ def files():
     refused('without a terminal the remedy is named', sign('ecdsa.locked'), 'PLEIAD_PASSPHRASE_FILE')
     refused('an Ed25519 key that the policy does not name is denied', sign('outsider'), 'DENIED')
     signs('a key may come through a pipe', '/dev/stdin', input=read('ed25519'))
-    write('certified', read('ed25519') + pleiad('identity', 'certificate', '--identity', 'ed25519'))
+    write('certified', read('ed25519') + pleiad('identity', 'show', '--certificate', '--identity', 'ed25519'))
     signs('and with a certificate behind it', 'certified')
     write('gcm', read('ed25519'), 0o600)
     must('ssh-keygen', '-q', '-p', '-a', '1', '-Z', 'aes256-gcm@openssh.com', '-N', 'open sesame', '-f', 'gcm')

@@ -29,7 +29,7 @@ ok "seal" run 0 pleiad import seal --offer ../moved.offer "${anchored[@]}" --out
 ok "it shows the evidence" prints '^Measurement +[0-9a-f]{64}$'
 ok "and that it is simulated" prints '^SIMULATED'
 { printf '\xef\xbb\xbf'; edited ../moved.offer pass | sed 's/$/\r/'; } > saved.offer
-ok "an offer that an editor saved verifies" run 0 pleiad import show --offer saved.offer "${anchored[@]}" --json
+ok "an offer that an editor saved verifies" run 0 pleiad import seal --dry-run --offer saved.offer "${anchored[@]}" --json
 ok "with its terms" json 'd["name"] == "moved" and d["type"] == "p256" and not d["exportable"]'
 for change in "t['exportable'] = True" "t['type'] = 'secp256k1'" "t['name'] = 'other'" \
     "t['policy']['operations'][0]['allow'].append('export')" \
@@ -42,11 +42,11 @@ ok "not a truncated offer" no_seal ':1:2001: .*TRUNCATED' <(head -c 2000 ../move
 ok "not a sealed one" no_seal 'sealed key already' sealed
 ok "not a key of another type" refused 1 IMPORT_KEY_TYPE import seal --offer ../moved.offer "${anchored[@]}" ../ed25519.pem
 other_owner=$(openssl pkey -in ../p256.pem -pubout -outform der | basenc --base64url -w0 | tr -d =)
-ok "not for another owner" refused 1 'another key signed' import show --offer ../moved.offer "${trust[@]}" \
+ok "not for another owner" refused 1 'another key signed' import seal --dry-run --offer ../moved.offer "${trust[@]}" \
     --anchor <(edited ../anchor.json "d['owner'] = '$other_owner'")
-ok "not for other vaults" refused 1 PROFILE_CONFIG_ROOT import show --offer ../moved.offer "${trust[@]}" \
+ok "not for other vaults" refused 1 PROFILE_CONFIG_ROOT import seal --dry-run --offer ../moved.offer "${trust[@]}" \
     --anchor <(edited ../anchor.json "d['vault_profiles'][0]['config_root'] = ['0' * 64]")
-ok "not without the development root" refused 1 "vault's evidence" import show --offer ../moved.offer --anchor ../anchor.json
+ok "not without the development root" refused 1 "vault's evidence" import seal --dry-run --offer ../moved.offer --anchor ../anchor.json
 
 # ---- Attestations
 verified() { run 0 pleiad key verify-attestation "${anchored[@]}" "$@"; }

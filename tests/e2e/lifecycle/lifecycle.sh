@@ -56,7 +56,7 @@ ok "and the file is named" says 'zero.profile.*POLICY_PLACEHOLDER'
 # ---- A split key: what an approver sees, and its audit ----
 
 "$PLEIAD" key split --name disk -n 2 --generate 32 > /dev/null 2>&1
-"$PLEIAD" policy show --key disk --json | python3 -c 'import json, sys
+"$PLEIAD" policy render --key disk --json | python3 -c 'import json, sys
 p = json.load(sys.stdin)[0]["policy"]
 p["quotas"] = [{"id": "few", "ops": ["export"], "max": 2, "per": "1d", "by": "key"}]
 json.dump(p, open("next.json", "w"))'
@@ -64,7 +64,7 @@ run 0 "$PLEIAD" approval request --as owner --key disk --op update-policy --poli
     --identity provider.pem --out ask.json
 ok "an approver signs a change" run 0 "$PLEIAD" approval sign ask.json --identity provider.pem --details --yes
 ok "and sees the policy once" test "$(grep -c '^The policy' err)" = 1
-run 0 "$PLEIAD" approval verify --json ask.json
+run 0 "$PLEIAD" approval show --json ask.json
 ok "programs get the change once, too" json "[len(c['vaults']) for c in d['changes']] == [2]"
 
 ok "audit verify --key checks every vault" run 0 "$PLEIAD" audit verify --key disk --json

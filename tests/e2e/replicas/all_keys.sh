@@ -10,7 +10,7 @@ pleiad() { "$PLEIAD" "$@"; }
 shows() { run "$1" pleiad "${@:3}" && prints "$2"; }
 signal() { kill "-$1" "$(cut -d' ' -f1 .pleiad/run/vault-1.pid)"; }
 edit() { # KEY STATEMENT: prints the key's policy `p` after the statement
-    pleiad policy show --key "$1" --json | python3 -c "import json, sys; p = json.load(sys.stdin)[0]['policy']; $2; print(json.dumps(p))"
+    pleiad policy render --key "$1" --json | python3 -c "import json, sys; p = json.load(sys.stdin)[0]['policy']; $2; print(json.dumps(p))"
 }
 has() { edit "$1" pass | grep -q "\"$2\""; }
 typed() { # WORD COMMAND...: answers the question at a terminal

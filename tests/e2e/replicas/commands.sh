@@ -94,7 +94,7 @@ ok "which has reached the first replica" fails 1 'it is frozen' sign --key relea
 ok "the key is unfrozen" run 0 pleiad key unfreeze --key release
 
 # ---- A change of policy and a destruction reach a replica late
-pleiad policy show --json --key kek > shown.json 2> /dev/null
+pleiad policy render --json --key kek > shown.json 2> /dev/null
 json shown.json "json.dumps(dict(j[0]['policy'], quotas=[dict(id='few', ops=['wrap'], max=9, per='1d', by='key')]))" > quota.json
 stop "$first"
 ok "a change of policy names the replica that lags" fails 3 "$first" policy set quota.json --key kek --yes --deadline 1000

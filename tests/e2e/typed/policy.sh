@@ -63,7 +63,7 @@ ok "one manager is not enough" run 1 pleiad "${change[@]}" --as owner --identity
 ok "the enclave still needs an approval" refused '1 approval from managers.*DENIED' ci "${sign[@]}" app.tar.gz
 approve ben one.json two.json
 ok "two are" run 0 pleiad "${change[@]}" --as owner --identity owner-client.pem --approval two.json
-ok "policy show" run 0 pleiad policy show --key release
+ok "policy render" run 0 pleiad policy render --key release
 ok "has the new version" prints ' 2  *current'
 cp home/keys/release.key release.key
 ok "now the enclave signs by itself, from a descriptor file" run 0 enclave ci sign --key release.key app.tar.gz
@@ -104,7 +104,7 @@ ok "a mistake in a policy is located" refused 'bad.json:1:[0-9]*: .*/operations/
 # ---- Keys with the default policy share it at a vault
 first=$(head -c 8 home/vaults) second=$(tail -n 1 home/vaults | head -c 8)
 digest() { python3 -c "import json; print(json.load(open('home/keys/$1.key'))['vaults'][0]['policy_sha256'])"; }
-policy_of() { pleiad policy show --key "$1" --json | python3 -c "import json, sys; print(json.dumps(json.load(sys.stdin)[0]['policy']))"; }
+policy_of() { pleiad policy render --key "$1" --json | python3 -c "import json, sys; print(json.dumps(json.load(sys.stdin)[0]['policy']))"; }
 salt() { policy_of "$1" | grep -o '"salt": "[^"]*"'; }
 for name in one two; do pleiad key create --type hmac_sha256 --name $name --vault "$first" > /dev/null; done
 pleiad key create --type hmac_sha256 --name elsewhere --vault "$second" > /dev/null

@@ -21,7 +21,7 @@ recovers() { run 0 pleiad key recover --key "$@" && cmp -s out secret; }
 no_file() { ! compgen -G "$1" > /dev/null; }
 # edit_policy KEY STATEMENTS: prints the key's policy after Python has changed it as `p`.
 edit_policy() {
-    pleiad policy show --key "$1" --json 2> /dev/null | python3 -c "import json, sys
+    pleiad policy render --key "$1" --json 2> /dev/null | python3 -c "import json, sys
 p = next(v['policy'] for v in json.load(sys.stdin) if 'policy' in v)
 $2
 print(json.dumps(p))"

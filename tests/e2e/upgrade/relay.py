@@ -238,9 +238,9 @@ def shared_machine():
     with subprocess.Popen([c.pleiad, "sim", "run", "--as", "vault", "--socket", machine, "--", *vaultd],
                           stderr=subprocess.DEVNULL) as twin:
         try:
-            while (shown := c.run("vault", "verify", "--json", endpoint)).returncode and twin.poll() is None:
+            while (shown := c.run("vault", "status", "--json", endpoint)).returncode and twin.poll() is None:
                 time.sleep(0.05)
-            c.id[5] = json.loads(shown.stdout)["vault_id"]
+            c.id[5] = json.loads(shown.stdout)["evidence"]["vault_id"]
             c.write("home/vaults", c.read("home/vaults") + f"{c.id[5]}@{endpoint}\n".encode())
             refused("a share does not move to the machine of another",
                     c.run("key", "hand-over", "--key", "db", *c.between(first, 5)), "PLATFORM_TWICE")

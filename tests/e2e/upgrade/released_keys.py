@@ -30,7 +30,7 @@ def reshared():
         ok(f"{name} is reshared", done.returncode == 0 and json.loads(done.stdout)["old_left"] == 0 and recovers(name),
            done.stderr)
     ok("a promoted profile is kept",
-       "billing-v2" in f.json("policy", "show", *f.key("early-staged"))[0]["policy"]["profiles"])
+       "billing-v2" in f.json("policy", "render", *f.key("early-staged"))[0]["policy"]["profiles"])
     refused("early-frozen is not", reshare("early-frozen"), "STATE")
     for name in "late-deleted", "late-approved", "pinned":
         refused(f"{name} is not", reshare(name), "RECOVER_FEW")
@@ -45,7 +45,7 @@ def reshared():
 def handed_over():
     """No policy of the fixture lists `vault_profiles` as changeable, so its keys reach new vaults by reshare."""
     refused("a key without vault profiles is not handed over", hand_over("late-plain"), "DENIED")
-    policy = {**f.json("policy", "show", *f.key("late-plain"))[0]["policy"],
+    policy = {**f.json("policy", "render", *f.key("late-plain"))[0]["policy"],
               "vault_profiles": {"next": json.loads(f.read("home/vaults.profile"))}}
     f.write("policy.json", json.dumps(policy).encode())
     refused("nor can it be given any",

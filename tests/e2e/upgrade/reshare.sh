@@ -27,7 +27,7 @@ ok "refusals change nothing" eval "cmp -s $db first.key && no_file '$db.*'"
 ok "the threshold changes" eval 'run 0 reshare db -k 3 && prints "3-of-3, generation 1; no old share"'
 ok "the secret is the same" recovers db
 ok "the vaults are the same" eval "! holds db ${id[4]}"
-ok "the policy is the same" eval 'run 0 pleiad policy show --key db --json && prints marker'
+ok "the policy is the same" eval 'run 0 pleiad policy render --key db --json && prints marker'
 ok "the old descriptor gives nothing" fails 'it is deleted' pleiad key recover --key first.key
 ok "only the wanted state is left" no_file "$db.[^w]*"
 ln -s $db link.key

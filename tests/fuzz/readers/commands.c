@@ -60,7 +60,7 @@ void fuzz_read_members(void)
     check_members(&d, &apps);
 }
 
-/* ---- pleiad tee predict ---------------------------------------------------------------------- */
+/* ---- pleiad image predict -------------------------------------------------------------------- */
 
 void fuzz_read_cpu(const char *text)
 {

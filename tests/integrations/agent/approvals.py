@@ -44,8 +44,8 @@ def two_managers(agent):
     signer = start('ssh-keygen', '-q', '-Y', 'sign', '-n', 'file', '-f', 'tag.pub', 'release.tar',
                    env={**os.environ, **agent.env})
     request = waiting(agent)
-    listed = pleiad('approval', 'list', env=agent.env)
-    ok('approval list shows what waits', listed.splitlines()[1].split()[:3] == [request, 'sign', 'tag'], listed)
+    listed = pleiad('approval', 'show', env=agent.env)
+    ok('approval show shows what waits', listed.splitlines()[1].split()[:3] == [request, 'sign', 'tag'], listed)
     write(request + '.junk', 'not an approval')
     ok('a file that is no approval is ignored', until(lambda: agent.events('approval-ignored')))
     approve(request, 'ann')

@@ -200,7 +200,7 @@ def votes():
     ok("it completes one that has its quorum, and removes it",
        b.tap('ben', card).get('state') == 'done' and signs(team, 'ann', 'one') and waiting(team) == [])
 
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'one', '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', 'one', '--json'))[0]['policy']
     clients = document['principals']['clients']
     ann = next(name for name, who in clients.items() if who.get('member') == 'ann')
     clients['dora'] = {**clients[ann], 'member': 'dora'}

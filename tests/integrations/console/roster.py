@@ -47,7 +47,7 @@ def signed(*words):
 
 
 def reads(folder, key):
-    return pleiad('policy', 'show', '--key', key, '--dir', folder).returncode == 0
+    return pleiad('policy', 'render', '--key', key, '--dir', folder).returncode == 0
 
 
 def check_auditors():

@@ -56,10 +56,10 @@ def check_listing(a, command):
     a.approve(until(lambda: a.api('requests')['requests'])[0]['id'])
     ok(asking.wait(120) == 0, "the console's inbox carries the approval for the other key")
     must(*printed(first.stdout, 'policy set'), '--yes')
-    before = must('policy', 'show', '--key', 'disk')
+    before = must('policy', 'render', '--key', 'disk')
     Path('saved.json').write_bytes(b'\xef\xbb\xbf' + Path(PRINCIPAL).read_bytes() + b'\r\n')
     again = json.loads(must('console', '--add-auditor', 'saved.json', '--allow-freeze', '--json'))['keys']
-    ok(all(key['listed'] for key in again.values()) and must('policy', 'show', '--key', 'disk') == before,
+    ok(all(key['listed'] for key in again.values()) and must('policy', 'render', '--key', 'disk') == before,
        'then every key lists it, and repeating the command changes nothing', again)
 
 

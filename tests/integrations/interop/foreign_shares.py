@@ -7,16 +7,9 @@ import json
 
 from commands import must, run, save
 from harness.e2e_scene import ok, path, play
+from harness.share_files import times, write_shares
 
 SECRET, SLOPE = b"0123456789abcdefghijklmnopqrstuv", hashlib.sha256(b"slope").digest()
-
-
-def times(a, b):
-    product = 0
-    for _ in range(8):
-        product ^= a * (b & 1)
-        a, b = a << 1 ^ (0x11b if a & 0x80 else 0), b >> 1
-    return product
 
 
 def y_at(x):
@@ -89,7 +82,7 @@ def bad_beside_good():
 
 def test():
     for folder, secret in ("a", SECRET), ("b", SECRET[::-1]):
-        must("share", "split", "-k", "2", "-n", "3", "--out-dir", folder, stdin=secret)
+        write_shares(path(folder), 2, 3, secret)
     vault_shares()
     other_formats()
     bad_beside_good()

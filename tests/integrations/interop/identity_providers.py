@@ -84,12 +84,8 @@ def tokens():
 
 def reconfigure(changes):
     """Returns what the operator is told."""
-    config = os.path.join(home, "config.json")
-    done = run("vault", "config", "--replaces", config, "--with", save("changes.json", changes), "--out", "next.json")
+    done = run("constellation", "set", "--with", save("changes.json", changes), "--yes")
     assert done.returncode == 0, done.stderr
-    must("dev", "down")
-    shutil.move(path("next.json"), config)
-    must("dev", "up")
     os.remove(path("anchor.json"))
     must("identity", "anchor", "--out", "anchor.json")
     return done.stderr

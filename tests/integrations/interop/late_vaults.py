@@ -55,17 +55,15 @@ def test():
     stop("vault-2", "vault-3", "registry-0")
     with open(os.path.join(home, "vaults")) as f:
         endpoint = f.read().split()[-1].rpartition("@")[2]
-    for verb in ("verify", "status"):
-        done = run("vault", verb, endpoint, "--deadline", "100")
-        ok(f"vault {verb} reports the refusal at its deadline", done.returncode == 3 and "NET_CONNECT" in done.stderr,
-           done.stderr)
+    done = run("vault", "status", endpoint, "--deadline", "100")
+    ok("vault status reports the refusal at its deadline", done.returncode == 3 and "NET_CONNECT" in done.stderr,
+       done.stderr)
     done = run(*recover, "--deadline", "500")
     ok("at the deadline the refusal is reported", done.returncode == 3 and "NET_CONNECT" in done.stderr, done.stderr)
     waiting = {
         "recover": start(*recover, *FOR_EVER),
         "split": start(*split, "-n", "3", "--name", "late", "--descriptor", "late", *FOR_EVER),
         "sign": start("sign", "--key", "signer", *FOR_EVER),
-        "vault verify": start("vault", "verify", endpoint, *FOR_EVER),
         "vault status": start("vault", "status", endpoint, *FOR_EVER),
     }
     time.sleep(DEFAULT_DEADLINE_S + 1)

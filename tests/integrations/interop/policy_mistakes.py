@@ -72,12 +72,12 @@ def at_change():
     policy = with_app("disk.json")
     done = split(policy)
     ok("a complete policy is accepted", done.returncode == 0, done.stderr)
-    before = must("policy", "show", "--json", *KEY)
+    before = must("policy", "render", "--json", *KEY)
     refused("policy set with a template", run("policy", "set", "--yes", *KEY, "disk.json"), "POLICY_PLACEHOLDER")
     policy["profiles"]["spare"] = json.loads(json.dumps(policy["profiles"]["billing-v1"]).replace("ab", "cd"))
     refused("policy set with an unused profile", run("policy", "set", "--yes", *KEY, save("policy.json", policy)),
             "POLICY_UNUSED", "spare")
-    ok("the policy is unchanged", must("policy", "show", "--json", *KEY) == before)
+    ok("the policy is unchanged", must("policy", "render", "--json", *KEY) == before)
 
 
 def test():

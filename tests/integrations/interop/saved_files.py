@@ -93,7 +93,7 @@ def private_keys():
     del env["PLEIAD_PASSPHRASE_FILE"]
     refused("a public key", owner(openssl("pkey", "-in", "ec.pem", "-pubout")), "owner.pem: ", "it is a public key")
     refused("a bare scalar", owner(der[7:39].hex()), "P-256 or Ed25519")
-    refused("an RSA key", run("identity", "certificate", "--identity", save("rsa.pem", openssl("genrsa", "1024"))),
+    refused("an RSA key", run("identity", "show", "--certificate", "--identity", save("rsa.pem", openssl("genrsa", "1024"))),
             "pleiad: rsa.pem: ", "it is RSA")
 
 
@@ -158,13 +158,8 @@ def blame():
     save("b.profile", json.dumps({"tcbs": [], **profile}, indent=1))
     refused("a mistake in the profile of --set", grant(), "pleiad: b.profile:2:10: ")
     refused("a fraction in a change of configuration",
-            run("vault", "config", "--replaces", home + "/config.json", "--with", save("c.json", '{\n"x": 1.5}')),
+            run("constellation", "set", "--with", save("c.json", '{\n"x": 1.5}')),
             "pleiad: c.json:2:6: ")
-    config = json.loads(load(home + "/config.json"))
-    for pointer, edited in (("/config/serial", {**config, "config": {**config["config"], "serial": "1"}}),
-                            ("/signatures", {**config, "signatures": 3})):
-        refused(f"a mistake at {pointer} in the configuration to replace",
-                run("vault", "config", "--replaces", save("old.json", edited)), "pleiad: old.json:1:", f"at {pointer}")
 
 
 def documents():

@@ -73,7 +73,7 @@ def completion():
     ok('a missing folder has no names', offered('team remove a', 'none') == [])
     for words in '--dir ', '--dir = ':
         ok(f'{words}chooses the folder', offered(f'sign {words}{HOME} --key rel', 'none') == ['release'])
-    ok('an unknown kind is refused', team.at('ann', 'completion', 'names', 'vaults').returncode == 2)
+    ok('an unknown kind is refused', team.at('ann', 'completion', 'vaults').returncode == 2)
 
 
 play({'suggestions': suggestions, 'completion': completion}[sys.argv[1]], end)

@@ -85,14 +85,14 @@ def commands(team, agent):
     for command in ('put', 'secret/unreadable'), ('migrate', 'unreadable'):
         team.refuses(f'{command[0]} refuses a policy under which nobody can read', 'nobody could read', 'agent1', 'kv',
                      *command, '--policy', policy('transit'), input='{}')
-    ok('any member lists paths', team.does('cy', 'kv', 'list', 'secret/cli') == 'db\n')
-    ok('an empty folder has no names', team.does('cy', 'kv', 'list', 'secret/none') == '')
+    ok('any member lists paths', team.does('cy', 'kv', 'get', 'secret/cli/') == 'db\n')
+    ok('an empty folder has no names', team.does('cy', 'kv', 'get', 'secret/none/') == '')
     for more in (), ('--json',):
-        done = team.at('cy', 'kv', 'list', 'secrte/cli', *more)
+        done = team.at('cy', 'kv', 'get', 'secrte/cli/', *more)
         ok('a mistyped mount gets a warning', done.returncode == 0 and 'no mount secrte' in done.stderr, done.stderr)
     team.does('agent1', 'kv', 'put', 'emptied/db', input='{"a": 1}')
     team.does('agent1', 'kv', 'delete', 'emptied/db', '--all')
-    ok('a mount outlasts its last secret', team.at('cy', 'kv', 'list', 'emptied').stderr == '')
+    ok('a mount outlasts its last secret', team.at('cy', 'kv', 'get', 'emptied').stderr == '')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db')
     ok('delete hides one version', agent.value('cli/db')[0] == 404 and agent.value('cli/db', 1) == 'é\n')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db', '--all')

@@ -131,7 +131,7 @@ def test():
     succeeds('secret new', secret('new', w.keyring('keyring.asc', *holders), '-k', '2'))
     adding()
     values = {**VALUES, **ENV_VALUES, **with_gpg(holders[0])}
-    ok('secret list is sorted', secret('list').out.split() == sorted(values))
+    ok('the names are sorted', secret('inspect', '--names').out.split() == sorted(values))
     enclave = Locksmith('--allow', f"m/44'/0',m/45'={os.geteuid() + 1}")
     fails('no key before the quorum', secret('derive', '--socket', enclave.socket, '--path', "m/44'/0'"),
           'still locked')

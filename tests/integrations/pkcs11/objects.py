@@ -148,7 +148,7 @@ def restrictions(s, agent, team):
        and json.loads(read(KEYS + '/decrypts.labels')) == {'labels2': ['decrypts'], 'forbidden': ['sign']})
     key = import_rsa(s, TOKEN, (P.CKA_LABEL, 'signs'), (P.CKA_DECRYPT, False))
     ok('CKA_DECRYPT false holds', error(s.decrypt, key, bytes(256), OAEP) == 'CKR_KEY_FUNCTION_NOT_PERMITTED'
-       and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'show', '--key', 'signs'))
+       and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'render', '--key', 'signs'))
     only = (P.CKA_ALLOWED_MECHANISMS, P.CKM_ECDSA_SHA256.to_bytes(8, 'little'))
     public, private = pair(s, TOKEN, (P.CKA_LABEL, 'narrow'), only, public=[(P.CKA_VERIFY, False)])
     ok('CKA_ALLOWED_MECHANISMS holds', signs(s, find(s, 'narrow')[0], public_key(s, public))

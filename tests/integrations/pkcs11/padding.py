@@ -23,7 +23,7 @@ def sealed(team, key):
 
 
 def change_policy(team, key, change):
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', key, '--json'))[0]['policy']
     change(document)
     file = write('policy.json', json.dumps(document))
     approval = team.approval('ann', 'approval', 'request', '--key', key, '--op', 'update-policy', '--policy', file)
@@ -74,7 +74,7 @@ def agents(team, service):
     ok('a key that PKCS#11 generates decrypts', done.stdout == 'hello' and not own.events('key-padding'), said(done))
     done = generate(own, 'signer', '--usage-sign')
     ok('a template without CKA_DECRYPT does not give the padding', done.returncode == 0
-       and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'show', '--key', 'signer'), said(done))
+       and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'render', '--key', 'signer'), said(done))
     generate(service, 'mail')
     done = decrypt(team, service, 'mail')
     ok('but not under an approved policy without the padding, of which the agent warns',

@@ -291,7 +291,7 @@ def degraded_boot(vaults):
     other_stacks(g)
     dead.start()
     until(lambda: desk.pleiad("constellation", "status").returncode == 0)
-    staged = [json.loads(g.must(f"pleiad luks stage --entry /boot/loader/entries/{name}.conf --json 2> err"
+    staged = [json.loads(g.must(f"pleiad luks predict --stage --entry /boot/loader/entries/{name}.conf --json 2> err"
                                 " || { cat err; false; }"))
               for name in ("changed", "update")]
     ok("the machine stages its next boots for both disks", [row["disk"] for row in staged[0]] == list(UUIDS), staged)
@@ -319,7 +319,7 @@ def changed_command_line(name):
 def require_approval():
     sh("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", "ann.pem")
     ann = sh("sh", "-c", "openssl pkey -in ann.pem -pubout -outform DER | sha256sum")[:64]
-    policy = json.loads(desk.must("policy", "show", "--key", "root.key", "--json"))[0]["policy"]
+    policy = json.loads(desk.must("policy", "render", "--key", "root.key", "--json"))[0]["policy"]
     policy["principals"]["managers"] = {"ann": {"kind": "key", "spki_sha256": ann}}
     policy["operations"][0]["when"] = {"approvals": {"of": ["managers/*"], "at_least": 1, "fresh_for": "15m"}}
     write("policy.json", json.dumps(policy))
@@ -332,7 +332,7 @@ def kernel_update():
     g.console.expect("press r")
     g.console.type("r")
     write("request.json", g.console.expect(r"\n(\{[^\n]*\})\r")[1])
-    ok("the console shows the request and its code", code in desk.pleiad("approval", "verify", "request.json").stdout)
+    ok("the console shows the request and its code", code in desk.pleiad("approval", "show", "request.json").stdout)
     desk.must("approval", "sign", "request.json", "--identity", "ann.pem", "--yes", "--out", "signed.json")
     g.console.type(read("signed.json"))
     ok("the predicted kernel and dracut initramfs boot once the approval is pasted",

@@ -165,7 +165,7 @@ def bind(g):
 
 
 def promote(staged):
-    """Promotes the profile that this output of `luks stage` names, and returns its review."""
+    """Promotes the profile that this output of `luks predict --stage` names, and returns its review."""
     name = re.search(r"promote --key KEY (boot-\w+)", staged)[1]
     review = desk.must("profile", "review", "--key", "disk.key", name)
     desk.must("profile", "promote", "--key", "disk.key", *re.search(r"--yes .*", review)[0].split())
@@ -179,7 +179,7 @@ def update_with_hook(g):
     if ok("the hook stages the next boot, and prints how to promote it", "pleiad profile promote" in output, output):
         review = promote(output)
         ok("the owner sees the new kernel in the proposal", "vmlinuz-" + NEW in review, review)
-        status, output = g.run("pleiad luks stage")
+        status, output = g.run("pleiad luks predict --stage")
         ok("staging it again is no error", status == 0, output)
 
 
@@ -195,12 +195,12 @@ def shim():
     ok("the vaults give that boot its key", status == 0, output)
     g.must(f"grub-reboot '1>Debian GNU/Linux, with Linux {OLD}'")
     ok("a boot that rewrites grubenv gets a warning", "holds for one boot" in g.must("pleiad luks predict"))
-    promote(g.must("pleiad luks stage"))
+    promote(g.must("pleiad luks predict --stage"))
     g = reboot(g, "an entry of a submenu, chosen with grub-reboot")
     ok("which is the old kernel", g.must("uname -r") == OLD)
     g.must("sed -i s/timeout=1/timeout=-1/ /boot/grub/grub.cfg")
     predicted = predict(g)
-    promote(g.must("pleiad luks stage"))
+    promote(g.must("pleiad luks predict --stage"))
     g.off()
 
     g = Guest()

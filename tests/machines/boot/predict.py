@@ -99,7 +99,7 @@ def values():
 
 
 def build(*options):
-    return json.loads(machine.must("tpm", "predict", "--root", path(), "--event-log", "events", *options))
+    return json.loads(machine.must("luks", "predict", "--vault", "--root", path(), "--event-log", "events", *options))
 
 
 def pcr_digest():
@@ -111,7 +111,7 @@ def vault_build():
     ok("a vault's build is this boot's pcr_digest",
        build("--this-boot")["measurements"] == {"pcr_digest": [pcr_digest()]})
     refused("two kinds of input are refused for it too",
-            machine.pleiad("tpm", "predict", "--this-boot", "--cmdline", "ro"), "only one of")
+            machine.pleiad("luks", "predict", "--vault", "--this-boot", "--cmdline", "ro"), "only one of")
 
 
 def package_hook():

@@ -94,7 +94,7 @@ def policies(machine):
     def outside(*vendors):
         return {"all": [{"not": {"vault": {"vendor": vendor}}} for vendor in vendors]}
 
-    listed = [json.loads(desk.must("vault", "verify", "--json", machine.vault.endpoint))["platform"]]
+    listed = [json.loads(desk.must("vault", "status", "--json", machine.vault.endpoint))["evidence"]["platform"]]
     refused("a provider cannot pose as an application", signs("any", "any"), "DENIED")
     done = signs("listed", listed, when=outside("intel", "amd"))
     ok("unless the profile lists its machine", done.returncode == 0, done)

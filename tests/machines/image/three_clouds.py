@@ -113,7 +113,7 @@ def third_vault(aws):
     old, new = machines[-1], Rented(aws, "aws2", read("vault.conf"))
     new.boot(boot_events("image2"))
     new.enrol("--image", "image2/vault.efi", *new.tpm.options)
-    old_id = json.loads(desk.must("vault", "verify", "--json", old.vault.endpoint))["vault_id"]
+    old_id = json.loads(desk.must("vault", "status", "--json", old.vault.endpoint))["evidence"]["vault_id"]
     add = f"pleiad constellation add {new.vault.endpoint} --replace {old.vault.endpoint} --build image2/tpm.profile"
     said = run(f"! {add}")
     ok("a change that gives one provider a majority is refused", "aws will host a majority" in said, said)
@@ -166,7 +166,7 @@ def test():
        re.search(r" - open: \w+ alone can read", said) and
        re.search(r" - weak.*: aws alone can use", said), said)
     ok("a vault shows its provider",
-       json.loads(desk.must("vault", "verify", "--json", machines[-1].vault.endpoint))["provider"] == "azure")
+       json.loads(desk.must("vault", "status", "--json", machines[-1].vault.endpoint))["evidence"]["provider"] == "azure")
     update(clouds[-1])
     third_vault(clouds[0])
 

@@ -22,19 +22,17 @@ restarts() { for _ in {1..7}; do run 0 systemctl restart pleiad-vaultd || return
 enrol() { pleiad tpm key | pleiad tpm certify --name guest --out /etc/pleiad/tpm.pem && chmod 644 /etc/pleiad/tpm.pem; }
 
 configure() {
-    run 0 pleiad vault config "$@" --out next.json && install -m 644 next.json /etc/pleiad/config.json &&
-        rm next.json && systemctl reload pleiad-vaultd &&
-        eventually run 0 pleiad vault verify --config /etc/pleiad/config.json 127.0.0.1:8443 > /dev/null
+    run 0 pleiad constellation "$@" --yes &&
+        eventually run 0 pleiad vault status --config "$PLEIAD_HOME/config.json" 127.0.0.1:8443 > /dev/null
 }
 
-pleiad identity new > /dev/null 2>&1
+pleiad constellation init > /dev/null 2>&1
 ok "the machine is enrolled" enrol
 ok "one command starts the vault" run 0 pleiad-service enable vault --operator "$(pleiad vault operator)"
 ok "it waits for a configuration" eventually shows pleiad-vaultd StatusText 'Waiting for its first configuration'
-pleiad vault verify --json 127.0.0.1:8443 | sed -E 's/.*"vault_id":"(\w+)".*/\1@127.0.0.1:8443/' > "$PLEIAD_HOME/vaults"
-ok "a reload initialises it" configure
-echo '{"name": "second"}' > with.json
-ok "and another changes its configuration" configure --replaces /etc/pleiad/config.json --with with.json
+ok "adding it initialises it" configure add 127.0.0.1:8443
+echo '{"limits": {"log_days": 90}}' > with.json
+ok "its configuration is changed" configure set --with with.json
 ok "it survives seven restarts in a row" restarts
 systemctl kill --signal=KILL --kill-whom=main pleiad-vaultd
 ok "and a crash" eventually shows pleiad-vaultd NRestarts 1

@@ -179,8 +179,8 @@ measurement() {
     expected=$(awk '$1 == "sim-sgx" { print $2 }' "$work/out")
     export PLEIAD_HOME=$work/home
     ok "the packaged simulator starts" run 0 pleiad dev up --sole-owner
-    ok "its evidence shows the rebuilt measurement" run 0 pleiad vault verify --measurement "$expected"
-    ok "another measurement is refused" run 1 pleiad vault verify --measurement "$(tr 0-9a-f 1-9a-f0 <<< "$expected")"
+    ok "its evidence shows the rebuilt measurement" run 0 pleiad vault status --measurement "$expected"
+    ok "another measurement is refused" run 1 pleiad vault status --measurement "$(tr 0-9a-f 1-9a-f0 <<< "$expected")"
     ok "and the actual one is named" says "$expected"
     run 0 pleiad dev down
 }

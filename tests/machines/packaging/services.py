@@ -8,7 +8,7 @@ import socket
 import time
 import urllib.request
 
-from harness.production import PLEIAD, VAULTD, Machine, desk, read, stop, stop_all, write
+from harness.production import PLEIAD, VAULTD, Machine, configure, desk, read, stop, stop_all, write
 from harness.e2e_scene import WAIT_S, event, free_port, ok, path, play, until
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
@@ -154,7 +154,7 @@ def vaults_as_services():
         v.start()
     ok("with one it starts, although it has no configuration or collateral",
        all(v.notified("READY=1") and v.notified("first configuration") for v in vaults))
-    desk.must("vault", "config", *[v.endpoint for v in vaults], "--out", "config.json")
+    configure(vaults)
 
     write("vault0/etc/config.json", "{}")
     first.reload()

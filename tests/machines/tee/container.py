@@ -57,7 +57,7 @@ def publish_layer():
 def publish_image(layer, name):
     config = {"architecture": "amd64", "os": "linux", "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
               "config": {"Env": ["LD_LIBRARY_PATH=/lib64"],
-                         "Cmd": ["/pleiad", "tee", "evidence", "--out", path("tpm", name)]}}
+                         "Cmd": ["/pleiad", "tee", "show", "--evidence", path("tpm", name)]}}
     manifest = {"schemaVersion": 2, "config": publish("config.v1+json", json.dumps(config).encode()), "layers": [layer]}
     return publish("manifest.v1+json", json.dumps(manifest).encode())["digest"]
 

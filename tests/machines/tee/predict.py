@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""pleiad tee predict on firmware images that have OVMF's metadata and nothing else."""
+"""pleiad image predict on firmware images that have OVMF's metadata and nothing else."""
 import json
 import struct
 import uuid
@@ -12,7 +12,7 @@ SECTIONS = [(0x800000, 0x9000, 1), (0x80D000, 0x1000, 2), (0x80E000, 0x1000, 3),
 # Computed by VirTEE's sev-snp-measure from firmware() and these files.
 EXPECTED = "c503a75964201a06139aef68c1068400261f02ebe0a555ab662d7172189e97bf5a741c42fbc2e77dd0be9adb53d7acb3"
 FILES = {"kernel": b"a kernel", "initrd": b"an initramfs"}
-BOOT = ["--kernel", "kernel", "--initrd", "initrd", "--cmdline", "console=ttyS0 ro", "--vcpus", "2"]
+BOOT = ["kernel", "--initrd", "initrd", "--cmdline", "console=ttyS0 ro", "--vcpus", "2"]
 
 
 def entry(guid, content):
@@ -33,21 +33,19 @@ def predict(image, *options):
     for name, data in {**FILES, "OVMF.fd": image}.items():
         with open(path(name), "wb") as f:
             f.write(data)
-    return desk.pleiad("tee", "predict", "--firmware", "OVMF.fd", *options)
+    return desk.pleiad("image", "predict", "--firmware", "OVMF.fd", *options)
 
 
 def test():
     for cpu in "EPYC-Genoa", "epyc-genoa-v1", "0xA10F10":
         done = predict(firmware(), *BOOT, "--cpu", cpu)
-        ok(f"the measurement with --cpu {cpu}", done.stdout == EXPECTED + "\n", done)
+        ok(f"the measurement with --cpu {cpu}", json.loads(done.stdout)["measurements"] == {"measurement": [EXPECTED]}, done)
     genoa = [*BOOT, "--cpu", "EPYC-Genoa"]
-    ok("as JSON", json.loads(predict(firmware(), *genoa, "--json").stdout) == {"measurement": EXPECTED})
     done = predict(firmware(), *genoa, "--features", "0x21")
     ok("other features give another", done.returncode == 0 and EXPECTED not in done.stdout, done)
-    launch = ["--vcpus", "2", "--cpu", "EPYC-Genoa"]
-    alone = predict(firmware(), "--kernel", "kernel", *launch).stdout.strip()
-    profile = json.loads(desk.must("image", "predict", "--firmware", "OVMF.fd", *launch, "kernel"))
-    ok("a vault image is predicted as a kernel alone", profile["measurements"] == {"measurement": [alone]}, profile)
+    done = predict(firmware(), "kernel", "--vcpus", "2", "--cpu", "EPYC-Genoa")
+    ok("and so does a kernel alone", done.returncode == 0 and EXPECTED not in done.stdout, done)
+    refused("--initrd needs --firmware", desk.pleiad("image", "predict", "kernel", "--initrd", "initrd"), "--firmware")
     for cpu in "host", "EPYC-Venice", "EPYC-Genoa-v", "0x", "0x1a10f1000":
         refused(f"--cpu {cpu} is refused", predict(firmware(), *BOOT, "--cpu", cpu), "EPYC-Milan")
     refused("features without SNP are refused", predict(firmware(), *genoa, "--features", "0x20"), "--features")

@@ -79,7 +79,7 @@ def enrolment(machines):
     ok("PEM files may have a banner, a BOM and CRLF", shown["memory"] == "host_readable", shown)
     ok("the PCRs are those that tpm2-tools reads",
        shown["measurements"]["pcr11"].upper() in first.tool("pcrread", "sha256:11"))
-    first.must("tee", "evidence", "--report-data", "c0ffee", "--out", "evidence.bin")
+    first.must("tee", "show", "--report-data", "c0ffee", "--evidence", "evidence.bin")
     first.must("tee", "profile", "--out", "first.profile")
     verify = ["attest", "verify", "--evidence", "evidence.bin", "--json"]
     done = desk.pleiad(*verify, "--roots", "home/roots/tpm", "--profile", "first.profile")
