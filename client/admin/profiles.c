@@ -3,6 +3,7 @@
  * Each call decides what to send from what the vaults hold now, so a call that was interrupted at
  * any point can be repeated, and does what is left. */
 #include "client/admin/profiles.h"
+#include "client/earlier/gate.h"
 #include "policy/staged.h"
 #include "policy/transfer.h"
 #include "private/new_name.h"
@@ -88,6 +89,7 @@ static pl_err send_each(struct pl_admin *a, struct pl_ask ask, const struct pl_a
     }
     if (!any)
         return PL_OK;
+    PL_TRY(pl_anchor_require_upgraded(a->app, a->key.anchor));
     ask.passed_over = skip;
     ask.receipt = strcmp(ask.method, "PUT") != 0; /* a change of policy has another answer */
     PL_TRY(pl_admin_ask(a, &ask, o));

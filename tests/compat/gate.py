@@ -9,10 +9,11 @@ import json
 import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
 
-from harness.e2e_scene import ok, play, work
+from harness.e2e_scene import ok, play, until, work
 from stored_teams import TEAMS, open_folder, serial, start, status_of
 
 RELEASE = sys.argv[1]
@@ -46,14 +47,12 @@ key disallow --key signer --to admins --op sign
 key delete --key signer --out request
 key delete --key orders AGENT
 key destroy --key orders --yes AGENT
-key restore --key signer --out request
-key unfreeze --key signer --out request
+key unfreeze --key joint-signer --out request
 import prepare --type ed25519 --name new --out offer.json
 import load /dev/null
 policy set --key signer narrower.json --yes
 profile stage --key signer --app shop --name v1 shop.profile
 profile promote --app shop --name v1 shop.profile QUORUM
-profile retire --app shop --yes v1
 kv put secret/app/db AGENT --policy {policies}kv.json
 kv delete secret/app/db AGENT
 kv migrate secret AGENT
@@ -62,7 +61,7 @@ APP key create --type ed25519 --name new --grant {disk} --anchor anchor.json --d
 """
 ALLOWED = """
 status
-drill --all
+drill --key signer
 repair --all
 team show
 team invite
@@ -70,8 +69,8 @@ team upgrade --out upgrade.json
 key list
 key public --key signer
 key recover --key db
-key replicate --key signer --replicas 4
-key reshare --key joint-signer
+key replicate --key signer --replicas 3
+key reshare --key joint-cipher
 key reshare --key db
 key track disk.img
 kv get secret/app/db AGENT
@@ -95,7 +94,7 @@ OTHERS = {
     "constellation add", "constellation remove", "constellation update", "constellation recover",
     "constellation confirm", "key hand-over", "luks hand-over", "luks reshare",
     # These need what only a refused command makes, or make the same call as one.
-    "profile revoke", "kv restore", "luks bind",
+    "key restore", "profile retire", "profile revoke", "kv restore", "luks bind",
 }
 
 
@@ -122,6 +121,7 @@ def check_table():
 
 
 def prepare():
+    f.must("key", "freeze", "--key", "joint-signer")
     f.must("identity", "new", "--no-passphrase", "--out", "dan.pem")
     f.must("policy", "new", "signing", "--client", "ben", "--out", "signing.json")
     f.write("shop.profile", f.must("sim", "measure", "--as", "shop", "--", "/bin/true").stdout)
@@ -150,9 +150,10 @@ def lose_vaults():
     f.must("dev", "up", "--replace", "1", *stored.up, *stored.quorum)
     done = f.run("repair", "--all")
     ok("the team replaces a vault", 5 in [vault["number"] for vault in f.json("dev", "status")["vaults"]], done)
-    f.must("dev", "lose", "2")
+    os.kill(f.json("dev", "status")["vaults"][0]["vault_pid"], signal.SIGTERM)
+    assert until(lambda: f.run("dev", "status").returncode)
     done = f.run("team", "upgrade", *stored.quorum)
-    ok("and is upgraded although another one is lost", done.returncode == 0, done)
+    ok("and is upgraded although another one is down", done.returncode == 0, done)
     done = run(REFUSED.strip().splitlines()[0])
     ok("after which it takes a change", done.returncode == 0, done)
 

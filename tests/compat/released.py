@@ -139,12 +139,9 @@ class Commands:
             raise RuntimeError(f"pleiad {' '.join(args)}: exit {result.returncode}: {result.stderr.decode()}")
         return result
 
-    def json_lines(self, *args):
-        return [json.loads(line) for line in self.must(*args, "--json").stdout.splitlines()]
-
     def json(self, *args):
         """The command's JSON document, or the list of them if it prints one on each of several lines."""
-        documents = self.json_lines(*args)
+        documents = [json.loads(line) for line in self.must(*args, "--json").stdout.splitlines()]
         return documents[0] if len(documents) == 1 else documents
 
     @contextlib.contextmanager

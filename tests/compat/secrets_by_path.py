@@ -4,6 +4,7 @@
     secrets_by_path.py [--new]            opens 0.2.0/kv.tar.gz, or the new mounts of 0.3.0/kv.tar.gz
     secrets_by_path.py [--new] --write    wrote it, with the first programs of that format; never write it again
 """
+import glob
 import json
 import os
 import subprocess
@@ -115,6 +116,11 @@ def replace_by_hand(call):
     ok("it ends once that secret has been written again", f.run("kv", "migrate", "old", *other).returncode == 0)
 
 
+def value_records():
+    """A repair keeps a file for the record of each value in the old format."""
+    return glob.glob(f.path("home/keys/kv-*.key"))
+
+
 def test():
     f.must("dev", "up")
     with f.agent(*AGENT) as call:
@@ -135,13 +141,13 @@ def test():
     status = json.loads(f.run("status", "--json").stdout)
     ok("nothing is left of the old format", (status["status"], status["unaccounted"]) == ("ok", 0)
        and not any("kv-" in json.dumps(piece) for piece in status["advice"] + status["items"]), status)
-    f.set_age(8 * 86400)
+    before = value_records()
     f.must("dev", "down")
+    f.set_age(8 * 86400)
     f.must("dev", "up")
     f.must("repair", "--all")
-    records = json.loads(f.run("status", "--json").stdout)["records"]
-    ok("a repair frees the records of the old values once the vaults have destroyed those",
-       NEW or records < status["records"], records, status)
+    ok("a repair forgets the old values once the vaults have destroyed them",
+       bool(before) != NEW and not value_records(), before, value_records())
 
 
 if "--write" in sys.argv:

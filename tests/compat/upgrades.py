@@ -8,6 +8,7 @@ stored_teams.py has the table of both.
 """
 import glob
 import os
+import re
 import subprocess
 import sys
 
@@ -26,6 +27,8 @@ def restore():
     numbers = sorted(folder.rsplit("-", 1)[1] for folder in glob.glob(f.path("home/vault-?")))
     f.must("dev", "lose", *numbers)
     lead = "restore", "backups", "--yes", *stored.quorum
+    build = re.search(rb"it runs (\w{64})", f.run(*lead).stderr)[1].decode()
+    lead += "--measurement", build  # no stored roster accepts today's build
     ok("the new vaults wait for the custodians", f.json(*lead) == {"next": "open"})
     for custodian in stored.custodians:
         f.env["GNUPGHOME"] = gnupg_home(f, custodian)
@@ -65,7 +68,7 @@ def upgrade():
     before = serial(f)
     done = f.run("team", "upgrade")
     if stored.ben and not stored.is_upgraded:
-        request, = f.json_lines("approve", "--dir", stored.ben)
+        request, = f.json("approve", "--dir", stored.ben)
         done = f.run("approve", request["id"], "--yes", "--dir", stored.ben)
     ok("one request and one approval upgrade the team, unless it needs none",
        done.returncode == 0 and serial(f) == before + (not stored.is_upgraded), done)

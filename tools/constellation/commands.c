@@ -333,7 +333,7 @@ static int set_defaults(const struct constellation *c)
                                           .threshold = (unsigned)tool_number(c->t, "threshold", 0)};
     const pl_err e =
         c->team.team ? pl_team_change(c->team.team, &change) : tool_defaults_write(&c->h, c->t);
-    return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
+    return e == PL_OK ? -1 : tool_use_fail(c->t, c->h.dir, e);
 }
 
 /* The file of --with may have roots of its own, so that option changes no authority. */
