@@ -141,6 +141,8 @@ def check_keys():
 
 
 def check_agent():
+    if KIND == "team":
+        f.must("kv", "migrate", "secret", "--dir", AGENT_HOME)
     with f.agent(*AGENT) as call:
         ok("the KV secret is read", call("GET", "secret/data/app/db")["data"] == PASSWORD)
         ok("and gets a second version", call("PUT", "secret/data/app/db", data={"n": 2})["version"] == 2)
@@ -182,8 +184,6 @@ def test():
         check_loss_report(f)
     if IS_TEAM:
         f.must("team", "upgrade", *QUORUM)
-    if KIND == "team":
-        f.must("kv", "migrate", "secret", "--dir", AGENT_HOME)
     if IS_FULL:
         for _, check in reversed(FORMATS):
             check(f)

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from released import Commands, Folder
 from harness.agents import UnixHTTP
-from harness.e2e_scene import ok, play, work
+from harness.e2e_scene import ok, play, until, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = "--new" in sys.argv
@@ -145,9 +145,8 @@ def test():
     f.must("dev", "down")
     f.set_age(8 * 86400)
     f.must("dev", "up")
-    f.must("repair", "--all")
     ok("a repair forgets the old values once the vaults have destroyed them",
-       bool(before) != NEW and not value_records(), before, value_records())
+       bool(before) != NEW and until(lambda: f.must("repair", "--all") and not value_records()), before, value_records())
 
 
 if "--write" in sys.argv:

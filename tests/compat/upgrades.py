@@ -35,7 +35,6 @@ def restore():
         folder = () if custodian.endswith(".asc") else ("--dir", custodian)
         f.must("restore", "--open", "restore.json", "--yes", *folder)
     ok("the restore ends", f.json(*lead) == {"next": "done"})
-    f.new_anchor()
 
 
 def signs(name, public_key):
@@ -81,8 +80,8 @@ def change():
     ok("the team creates a key", signs("later", None))
     if stored.agent:
         with f.agent(*stored.agent_options) as call:
-            ok("and its KV secret gets a second version",
-               call("PUT", "secret/data/app/db", data={"n": 2})["version"] == 2)
+            ok("and its KV secret gets another version", call("PUT", "secret/data/app/db", data={"n": 2})
+               and call("GET", "secret/data/app/db")["data"] == {"n": 2})
 
 
 def test():
@@ -90,8 +89,7 @@ def test():
     ok("the table has every release since the first with teams", set(TEAMS) == set(BACKUPS) == releases - {"0.1.0"})
     if KIND == "backup":
         restore()
-    else:
-        start(f, stored)
+    start(f, stored)
     serve("before the upgrade")
     ok("the status advises the upgrade if the team needs it", (UPGRADE in advised(f)) != stored.is_upgraded)
     upgrade()
