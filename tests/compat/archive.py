@@ -44,6 +44,7 @@ def test():
     done = f.run("audit", "read", "--key", "ca", "--archive", "archive")
     ok("the archive verifies without a vault", b"created" in done.stdout and b"AUDIT_TILE" not in done.stderr, done)
     f.must("dev", "up")
+    f.must("team", "upgrade")
     f.must("team", "add", "keeper.reply")
     f.must("kv", "restore", "secret/db", "--from", "backups", "--dir", "shop")
     ok("the secret returns", f.must("kv", "get", "secret/db", "--field", "v", "--dir", "shop").stdout == b"saved")

@@ -66,6 +66,7 @@ def test():
        [("staged", "staged", "Adds carts"), ("first", "listed", None), ("retired", "retired", None)], builds)
     log = f.must("audit", "read", "--key", "billing/own").stdout.decode()
     ok("the log names the build", f"(build first@{builds[1]['sha256'][:14]})" in log, log)
+    f.must("team", "upgrade", *QUORUM)
     promote_present(f, "present")
     done = as_app(f, "key", "recover", "--key", "own")
     ok("a build that is promoted now reads the secret with the reference", done.stdout == b"its own secret",

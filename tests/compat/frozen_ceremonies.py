@@ -71,6 +71,7 @@ def test():
     ok("the members of the other have two policies", len(policies) == 2, policies)
     done = f.run("repair", "--all")
     ok("a repair finishes the other", done.returncode == 0, done.stderr)
+    f.must("team", "upgrade")
     for key in KEYS:
         states = [copy["state"] for copy in f.json("key", "status", "--key", key)]
         ok(f"{key} has four frozen members",

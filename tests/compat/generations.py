@@ -46,6 +46,7 @@ def test():
     ok("the vaults serve", all_serve())
     begun = [len(events(f.read(f"home/log/vault-{n}.log").decode(), "generation")) for n in range(1, 5)]
     ok("three continue their generations, and the fourth begins its next", begun == [0, 0, 0, 1], begun)
+    f.must("team", "upgrade", *BEN)
     f.must("team", "remove", "cy", *BEN)
     ok("they follow another change, and have the keys of both earlier generations",
        all_serve() and f.must("sign", "--key", "signer", stdin=b"text").stdout == f.read("signature")

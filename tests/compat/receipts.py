@@ -72,6 +72,7 @@ def test():
     expect("one key is older than the removal", "vault_left", {"frozen"})
     f.must("constellation", "backup", "backups")
     expect("a new backup has every key", "backed_up", NAMES)
+    f.must("team", "upgrade")
     f.must("key", "rotate", "--key", "joint", "--fresh")
     expect("but not a share from a later ceremony", "backed_up", NAMES - {"joint"})
 

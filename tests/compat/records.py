@@ -56,6 +56,7 @@ def test():
     shutil.rmtree(f.path("home/keys"))
     f.must("key", "list")
     ok("the records rebuild it", files() == cached and len(cached) == 8, sorted(files()), sorted(cached))
+    f.must("team", "upgrade")
     for when in "early", "late":
         ok(f"{when}-secret is recovered", f.must("key", "recover", "--key", f"{when}-secret").stdout == when.encode())
         done = f.run("key", "create", "--type", "p256", "--name", f"{when}-destroyed")

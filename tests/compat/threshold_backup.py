@@ -70,6 +70,7 @@ def test():
         f.must("constellation", "recover", "--backup", "backups", "--yes")
     f.must("constellation", "confirm")
     ok("the restored keys have both versions", work_up_to(2))
+    f.must("team", "upgrade")
     f.must("repair", "--all")
     for version in 3, 4:
         rotate(f, version)

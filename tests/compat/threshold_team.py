@@ -42,6 +42,7 @@ def test():
     f.write("signature", f.must("sign", "--key", "moved", stdin=b"a message").stdout)
     done = f.run("verify", "--key", "moved", "--signature", "signature", stdin=b"a message")
     ok("but they sign", done.returncode == 0, done.stderr)
+    f.must("team", "upgrade")
     f.must("key", "create", "--type", "ed25519", "--name", "new")
     ok("a new key has the roster's threshold", descriptor(f, "new").get("threshold") == 2)
 

@@ -73,6 +73,7 @@ def cy_approves(request):
 
 def test():
     f.must("dev", "up", *QUORUM)
+    f.must("team", "upgrade", *QUORUM)
     f.must("team", "add", "--group", "later", "ben", *QUORUM)
     f.must("team", "invite", "--out", "new-invitation.json")
     f.must("join", "new-invitation.json", "--dir", "cy", "--identity", "cy.pem")
