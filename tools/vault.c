@@ -169,7 +169,7 @@ static int list(struct tool *t)
     const bool is_signed = tool_flag(t, "signed") || tool_text(t, "anchor");
     if (registry && file)
         return tool_usage(t, "give --registry or --file, not both");
-    if ((registry || file) + is_signed + t->n_args > 1)
+    if ((registry || file) + is_signed + (t->n_args > 0) > 1)
         return tool_usage(t, "give only one of HOST, --registry or --file, and --signed or --anchor");
     if (narrow && !registry && !file)
         return tool_usage(t, "--tee, --measurement and --label go with --registry or --file");
