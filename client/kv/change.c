@@ -9,7 +9,7 @@
 
 enum { MOUNT_AGE_MS = 60000 };
 
-/* The arguments of pl_kv_change(). */
+/* The arguments of pl_kv_change_beside(). */
 struct request {
     struct pl_kv *kv;
     const char *path;
@@ -303,12 +303,6 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
     if (e == PL_OK)
         kv->has_passed_gate = true;
     return pl_warning_publish(&c.warning, e);
-}
-
-pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,
-                    void *arg)
-{
-    return pl_kv_change_beside(kv, path, value, edit, arg, NULL);
 }
 
 const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry) { return entry->beside; }

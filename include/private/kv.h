@@ -51,20 +51,13 @@ struct pl_bytes pl_kv_metadata(const struct pl_kv_entry *entry);
 
 /* ---- Changing -------------------------------------------------------------------------------- */
 
-/* Changes the newest entry with the three functions below, and must not use the pl_kv otherwise. It
+/* For pl_kv_change_beside() of private/mounts.h.
+ * Changes the newest entry with the three functions below, and must not use the pl_kv otherwise. It
  * may be called several times, and only its last call counts. An error refuses the change. */
 typedef pl_err pl_kv_edit(void *arg, struct pl_kv_entry *entry);
-/* Changes a path atomically; `value` may be empty. After an error other than that of `edit`, the
- * change may have been made.
- *
- * Values that the edit has dropped are destroyed. If that fails at some vault, the call succeeds
- * and leaves a pl_hsm_detail(). pl_hsm_repair() destroys those, and what an interrupted call has
- * left. */
-[[nodiscard]] pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value,
-                                  pl_kv_edit *edit, void *arg);
 /* With neither metadata nor values, the path is unused again. RECORD_SIZE. */
 [[nodiscard]] pl_err pl_kv_set_metadata(struct pl_kv_entry *entry, struct pl_bytes metadata);
-/* Adds the value of pl_kv_change() under a number above 0 that is not in use. CALL_ARGUMENT. */
+/* Adds the value of the change under a number above 0 that is not in use. CALL_ARGUMENT. */
 [[nodiscard]] pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version);
 /* Drops the values with the numbers from `first` to `last`. */
 void pl_kv_drop(struct pl_kv_entry *entry, uint32_t first, uint32_t last);

@@ -13,7 +13,14 @@
  * the handle has seen that value, the vaults unwrap its key at the same time, and log that. */
 [[nodiscard]] pl_err pl_kv_read_for(struct pl_kv_entry **out, struct pl_kv *kv, const char *path,
                                     uint32_t version);
-/* pl_kv_change() that also reads the path `beside`, such as that of a mount's settings. An
+/* Changes a path atomically; `value` may be empty. After an error other than that of `edit`, the
+ * change may have been made.
+ *
+ * Values that the edit has dropped are destroyed. If that fails at some vault, the call succeeds
+ * and leaves a pl_hsm_detail(). pl_hsm_repair() destroys those, and what an interrupted call has
+ * left.
+ *
+ * It also reads the path `beside`, such as that of a mount's settings, unless that is NULL. An
  * agent gets its own settings there if the mount's belong to an agent that shares no keys with it.
  */
 [[nodiscard]] pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes value,

@@ -36,13 +36,13 @@ struct pl_disk_order {
  * PATH.pleiad.journal (see pl_split). If they are lost, as those in /dev are, it is done anew.
  * LUKS_BUSY while another has the container locked. SPLIT_STUCK while too few of its vaults answer.
  */
-PL_API_CHECKED pl_err pl_disk_format(struct pl_app *app, const struct pl_disk_order *o,
-                                     enum pl_resumed *resumed, struct pl_report *report);
+[[nodiscard]] pl_err pl_disk_format(struct pl_app *app, const struct pl_disk_order *o,
+                                    enum pl_resumed *resumed, struct pl_report *report);
 /* Loads the header, recovers the key that is bound to it, opens the same header with it. Whether a
  * mapper name can be had is asked before the vaults are. */
-PL_API_CHECKED pl_err pl_disk_open(struct pl_app *app, const struct pl_disk_order *o,
-                                   struct pl_report *report);
+[[nodiscard]] pl_err pl_disk_open(struct pl_app *app, const struct pl_disk_order *o,
+                                  struct pl_report *report);
 /* What failed, beside the error: what libcryptsetup said, or pl_app_detail; "" for nothing. */
-PL_API const char *pl_disk_detail(const struct pl_app *app);
+const char *pl_disk_detail(const struct pl_app *app);
 
 #endif
