@@ -17,9 +17,8 @@ struct extension {
     struct pl_archive_progress *progress;
     struct pl_archive_segment_head head; /* of the new entries alone */
     struct pl_wr lines;
-    const struct pl_audit_vault *vault; /* while it is read */
-    bool is_waiting;                    /* an entry has no receipt yet */
-    int64_t latest_s;                   /* of the entries that were seen */
+    bool is_waiting;  /* an entry has no receipt yet */
+    int64_t latest_s; /* of the entries that were seen */
 };
 
 static void extension_free(struct extension *x) { pl_wr_free(&x->lines); }
@@ -42,20 +41,14 @@ static bool end_line(struct extension *x, uint64_t next)
     return x->lines.n < FULL_BYTES;
 }
 
+/* Proved entries arrive in chains, so this one has no receipt yet. */
 static bool take_entry(void *arg, const struct pl_audit_entry *m)
 {
     struct extension *x = arg;
-    x->progress->end = m->index + 1;
-    if (!x->is_waiting && m->when_s > x->latest_s)
-        x->latest_s = m->when_s;
-    if (!x->is_waiting && !m->receipt) {
-        x->is_waiting = true;
-        x->progress->next = m->index;
-    }
-    if (x->is_waiting) /* only reading on shows where the log of an older vault ends */
-        return x->vault->logged == 0;
-    pl_wr_bytes(&x->lines, pl_span_of(m->json));
-    return end_line(x, m->index + 1);
+    x->latest_s = m->when_s > x->latest_s ? m->when_s : x->latest_s;
+    x->is_waiting = true;
+    x->progress->next = m->index;
+    return false;
 }
 
 static bool take_chain(void *arg, const struct pl_audit_chain *chain)
@@ -78,7 +71,6 @@ static bool take_chain(void *arg, const struct pl_audit_chain *chain)
 static pl_err read_entries(struct extension *x, struct pl_audit_reader *r)
 {
     struct pl_archive_progress *p = x->progress;
-    x->vault = r->vault;
     r->take_chain = take_chain;
     const pl_err e = pl_audit_read(r, 0, take_entry, x);
     const bool has_stopped =
@@ -87,10 +79,7 @@ static pl_err read_entries(struct extension *x, struct pl_audit_reader *r)
         PL_TRY(e);
     p->has_more = has_stopped && !x->is_waiting;
     p->is_complete = !has_stopped && !x->is_waiting;
-    if (r->vault->logged)
-        p->end = r->vault->logged;
-    else if (has_stopped)
-        p->end = 0;
+    p->end = r->vault->logged;
     return pl_wr_end(&x->lines);
 }
 

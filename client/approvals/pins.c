@@ -147,7 +147,7 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     return PL_OK;
 }
 
-/* Nor can vaults see which secrets need a KV key, and a command of release 0.2.0 does not look. */
+/* Nor can vaults see which secrets need a KV key. */
 static pl_err check_needed_key(const struct pl_approval *a, const struct pl_needed_key *n,
                                uint32_t below)
 {

@@ -139,8 +139,8 @@ static bool has_left(const struct pl_hsm_key *key, size_t i)
     return roster && !pl_roster_vault(roster, key->replica[i].place.vault_id);
 }
 
-/* A refusal says nothing about the copy. An active member refuses anybody but its creator, and so
- * does a prepared one of release 0.3.0. Their descriptions tell them from one that has lapsed. */
+/* A refusal says nothing about the copy. An active member refuses anybody but its creator. Its
+ * description tells it from one that has lapsed. */
 static void count_described(struct pl_activation *a, struct failures *f, const struct members *m,
                             size_t i)
 {

@@ -37,7 +37,7 @@ static void blame_commitments(struct joint *j, struct item *item)
         pl_tickets_excuse(j, item, PL_E_GROUP_ELEMENT);
 }
 
-/* The group commitment as some signer has stated it. Vaults of earlier releases state none. */
+/* The group commitment as some signer has stated it. */
 static const uint8_t *stated_commitment(const struct joint *j, const struct item *item)
 {
     for (size_t m = 0; m < pl_joint_members(j); m++)

@@ -127,7 +127,7 @@ static pl_err read_view(struct pl_call *out, struct pl_span *query)
                        PL_OK,
                    PATH_QUERY);
     if (out->ceremony && out->op == PL_OP_DESCRIBE)
-        (void)take(query, "?epochs"); /* a client tells older vaults by their refusal */
+        (void)take(query, "?epochs"); /* clients send it, and it changes nothing */
     out->voucher = out->op == PL_OP_READ_POLICY && take(query, "?voucher");
     return PL_OK;
 }

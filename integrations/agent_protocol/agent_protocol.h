@@ -27,7 +27,7 @@ enum {
     PL_AGENT_RESPONSE_MAX = 16 << 20,
     PL_AGENT_NAME_MAX = 128,
     PL_AGENT_ID_MAX = 128,
-    PL_AGENT_LABEL_MAX = 1024, /* release 0.3.0 reads only PL_AGENT_NAME_MAX */
+    PL_AGENT_LABEL_MAX = 1024,
     PL_AGENT_MECHANISMS_MAX = 64,
     PL_AGENT_SEALED_MAX = 8192,
     PL_AGENT_CERTIFICATES_MAX = 16,
@@ -36,23 +36,17 @@ enum {
 
 enum pl_agent_op {
     /* Lists the keys that this user may use, or only `name` if it is not empty. version: the
-     * highest type number that the client knows, where 0 means 5; other keys are left out. data:
-     * empty, or one byte, enum pl_agent_search, and the value to search for. A search asks for
-     * detailed keys, one for each label, and may return more than those that match. extra:
-     * empty, or the byte 1 for complete keys. Without it, a search leaves out the keys that have
-     * restrictions, or labels that release 0.3.0 cannot read.
+     * highest type number that the client knows; other keys are left out. data: one byte, enum
+     * pl_agent_search, and the value to search for. The response has each key once for each label,
+     * and may have more than those that match. extra: the byte 1, which older modules lack.
      * A rotated key pair is followed by its versions, whose labels and ids end with @N.
      * -> a sequence of struct pl_agent_key, ordered by name. */
     PL_AGENT_LIST = 1,
-    /* Creates the key `name`, which the agent chooses if it is empty. data: one byte, the type's
-     * number, and for an import the key's bytes. extra: its id, or empty.
-     * -> one struct pl_agent_key. */
-    PL_AGENT_CREATE,
     /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST a digest, for ECDSA of 20 to 64
      * bytes. ECDSA hashes a message with the type's hash. extra: empty, or the public key that the
      * client expects; PL_AGENT_NO_KEY if the name now stands for another key.
      * -> the signature: r || s, or as in RFC 8032. */
-    PL_AGENT_SIGN,
+    PL_AGENT_SIGN = 3,
     /* data: as for signing. extra: the signature, and then as for signing.
      * -> nothing, or PL_AGENT_MISMATCH. */
     PL_AGENT_VERIFY,
@@ -98,7 +92,7 @@ enum pl_agent_op {
      * restarted since it sealed that key. -> as for that request. */
     PL_AGENT_USE_SESSION_KEY,
     /* As PL_AGENT_SIGN with a PSS scheme, but data starts with the salt's length as a be32. A
-     * session key takes it too. PL_AGENT_UNSUPPORTED if the agent or a vault predates it. */
+     * session key takes it too. */
     PL_AGENT_SIGN_SALTED,
 };
 
@@ -119,10 +113,8 @@ enum pl_agent_attribute {
 };
 
 enum pl_agent_flag {
-    PL_AGENT_DIGEST = 1,     /* sign and verify */
-    PL_AGENT_EXPORTABLE = 2, /* create */
-    PL_AGENT_CALLER_IV = 4,  /* encrypt and decrypt */
-    PL_AGENT_DETAILED = 8,   /* create: respond with a detailed key */
+    PL_AGENT_DIGEST = 1,    /* sign and verify */
+    PL_AGENT_CALLER_IV = 4, /* encrypt and decrypt */
     /* Uses of an RSA key: the upper four bits are an enum pl_scheme. To encrypt and decrypt is then
      * OAEP, and `extra` is its label. PL_SCHEME_PKCS1 decrypts with one `version`, and takes
      * `extra` as for signing. */

@@ -376,7 +376,7 @@ static CK_RV describe_rsa_input(struct pl_agent_request *request, struct p11_ope
     return CKR_OK;
 }
 
-/* Only a salt of another length than the digest's needs this, so earlier agents keep signing. */
+/* Only a salt of another length than the digest's needs this. */
 static CK_RV sign_salted(struct p11_reply *reply, const struct p11_operation *op,
                          struct pl_agent_request request)
 {
@@ -386,12 +386,7 @@ static CK_RV sign_salted(struct p11_reply *reply, const struct p11_operation *op
     pl_wr_bytes(&w, request.data);
     request.op = PL_AGENT_SIGN_SALTED;
     request.data = pl_wr_span(&w);
-    const CK_RV rv = p11_call_with(reply, op->key, request);
-    if (rv == CKR_KEY_FUNCTION_NOT_PERMITTED)
-        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
-                          "the agent or a vault signs only with a salt as long as the digest; "
-                          "upgrade it from release 0.5.0 or earlier, or use such a salt");
-    return rv;
+    return p11_call_with(reply, op->key, request);
 }
 
 /* A key pair is used in the version that its object shows, and a secret key in its newest. */

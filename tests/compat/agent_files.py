@@ -23,7 +23,7 @@ CALLER_IV_TYPE, IV, LABEL = b"\x0a", vec(b"an iv of 12."), b"A label / with spac
 
 
 def labelled(agent):
-    return native.entries(agent.native(native.LIST, "", native.BY_LABEL + LABEL, version=CALLER_IV_TYPE[0])[2])
+    return native.entries(agent.native(*native.listing("", native.BY_LABEL + LABEL))[2])
 
 
 def write(c):
@@ -32,7 +32,7 @@ def write(c):
     for made in FROM_VAULT.values():
         status, response = agent.put("restore", backup=made["backup"])
         assert status == 200, response
-    key = native.entries(agent.native(native.CREATE, "gcm", CALLER_IV_TYPE, flags=native.DETAILED)[2])["gcm"]
+    key = native.entries(agent.native(*native.creation("gcm", CALLER_IV_TYPE))[2])["gcm"]
     assert agent.native(native.SET, "gcm", native.SET_LABEL + LABEL, vec(key["identity"]) + vec(b"gcm"))[0] == native.OK
     manifest = {"written": int(time.time()),
                 "large": agent.put("encrypt/chacha", plaintext=LARGE, **migration.CONTEXT)[1]["ciphertext"],

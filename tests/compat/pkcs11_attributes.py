@@ -28,7 +28,7 @@ def write(c):
     wanted = (bytes([RSA2048, native.COMPLETE | native.DETAILED]) + bytes(4) + vec(b"") * 3 + vec(LABEL) + vec(b"") * 2
               + NO_SIGN + vec(MECHANISMS) + vec(b"") * 3)
     assert agent.native(native.CREATE_OBJECT, data=wanted)[0] == native.OK
-    name, = native.entries(agent.native(native.LIST, version=RSA2048)[2])
+    name, = native.entries(agent.native(*native.listing())[2])
     public = serialization.load_pem_public_key(c.must("key", "public", "--key", name).stdout)
     manifest = {"written": int(time.time()), "name": name, "sealed": public.encrypt(b"hello", PKCS1v15()).hex()}
     assert agent.stop()

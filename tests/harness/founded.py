@@ -79,8 +79,8 @@ def steps(*texts):
 
 
 def upgrade_steps():
-    """The steps() of each numbered section of UPGRADING.md, by its number. They apply to 0.4.0 and 0.5.0."""
-    return dict(enumerate(map(steps, blocks('../UPGRADING', 'From 0.5.0')), 1))
+    """The steps() of each numbered section of UPGRADING.md, by its number."""
+    return dict(enumerate(map(steps, blocks('../UPGRADING', 'From 0.6.0')), 1))
 
 
 def follow(commands):

@@ -100,7 +100,7 @@ class History:
     maintainer: str = 'never'  # it starts first, after the faults (`late`), before the set-up (`archiving`), or never
     clients: str = 'present'  # or `released`, or `mixed`
     checks: str = 'all'  # or another row of CHECKING
-    deployment: str = 'reference'  # or `sealed`, or `by-hand`
+    deployment: str = 'reference'  # or `sealed`
     failures: str = 'judged'  # or `none`, if every call must succeed
     quorum: str = 'requests'  # or `files`
     agents: str = 'running'  # or `none`
@@ -108,7 +108,7 @@ class History:
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late', 'archiving'),
                 'clients': ('present', 'released', 'mixed'), 'checks': tuple(CHECKING),
-                'deployment': ('reference', 'sealed', 'by-hand'), 'failures': ('judged', 'none'),
+                'deployment': ('reference', 'sealed'), 'failures': ('judged', 'none'),
                 'quorum': ('requests', 'files'), 'agents': ('running', 'none')}
 
     def __str__(self):

@@ -69,7 +69,6 @@ parser.add_argument('--released', type=os.path.realpath, metavar='FOLDER',
                     help="give some seeds the commands and agents of this release's build folder")
 parser.add_argument('--calm', action='store_true', help='draw histories without faults')
 parser.add_argument('--unscheduled', action='store_true', help='run those in real time, outside the simulator')
-parser.add_argument('--expect', metavar='INVARIANT', help='pass only if the last step of each history breaks this')
 options = parser.parse_args()
 if not (options.scenarios or options.seeds or options.sweep or options.tour):
     parser.error('name a scenario, or give --seeds, --sweep or --tour')
@@ -104,7 +103,7 @@ import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from campaign import Campaign, comment  # noqa: E402
 from event_table import TOURED  # noqa: E402
-from history_text import CHECKED, History  # noqa: E402
+from history_text import History  # noqa: E402
 from runner import Runner  # noqa: E402
 from things import THINGS  # noqa: E402
 
@@ -182,16 +181,6 @@ def check_pairs(outcomes):
     ok(f'{count["x"]} pairs are covered (x), and {count["w"]} follow a fault (w)', not count['.'])
 
 
-def expect(runner, history):
-    outcome = runner.run(history)
-    found = outcome.report['violations'] if outcome.report else []
-    last = history.lane(CHECKED)[-1]
-    is_expected = (found and found[0]['invariant'] == options.expect and
-                   found[0]['time'] > outcome.report['began'][-1][1])
-    ok(f'{history.name}: {last.word} breaks the invariant "{options.expect}"', is_expected, outcome.run.output)
-    comment(*(each['text'] for each in found[:1]))
-
-
 def interrupt(*_):
     launch.interrupt()
     raise SystemExit('Interrupted. With --resume, the same command skips the histories that have ended.')
@@ -211,8 +200,6 @@ def test():
         runner.prepare(not scenarios or any(history.deployment == 'reference' for history in scenarios))
     except PermissionError as error:
         raise SystemExit(f'{error.filename} cannot be written; use a tree and a build folder of your own.') from None
-    if options.expect:
-        return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
     flags = ['--' + options.kind] * (options.kind != 'short') + ['--calm'] * options.calm

@@ -18,8 +18,6 @@ NO_ANSWER = 0  # the status of a request whose connection failed
 REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again
 START_S = 120
 COLLEAGUE_S = 0.3  # for which a request waits, so that rivals and tamperers meet it
-# Release 0.3.0 cannot sign the rosters of a team that takes holds.
-ROSTER_COMMANDS = 'team', 'constellation'
 IN_A_FILE = re.compile(r'for `pleiad approve (\S+)`')
 SIGNED = re.compile(r'the quorum has signed request (\S+);')
 
@@ -35,7 +33,6 @@ def node_of(who):
 
 class Operators(Reference):
     is_sealed = False  # whether its vaults are, including every successor
-    rebuilds = True  # Its vaults can rebuild a lost share.
     observer = None  # a copy of an administrator's folder, in which every status is read
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
@@ -62,8 +59,7 @@ class Operators(Reference):
 
     def program_of(self, who, *args):
         """The application's build is measured, so it stays the same."""
-        is_new = (isinstance(who, Build) or self.clients == PLEIAD or self.updated(who) or
-                  (args and args[0] in ROSTER_COMMANDS) or any(arg.startswith('roster-request') for arg in args))
+        is_new = isinstance(who, Build) or self.clients == PLEIAD or self.updated(who)
         return self.program if is_new else self.clients
 
     def has_said(self, text):

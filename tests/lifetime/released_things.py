@@ -1,12 +1,12 @@
-"""Every kind of thing that each earlier release can create, in the form of the table in things.py."""
+"""Every kind of thing that the last release can create, in the form of the table in things.py."""
 import os
 
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from harness.reference import Failed, policy, write
-from things import THINGS, ApplicationKey, Attested, Cipher, Imported, Key, RsaSigner
+from harness.reference import Failed, write
+from things import THINGS, Cipher, Imported, Key, RsaSigner
 
 
 class AnySigner(Key):
@@ -47,34 +47,23 @@ class Agreer(Deterministic):
         return self.team.does(self.user, 'agree', '--key', self.key, input=peer.decode())
 
 
-class OutsideKey(Attested, Cipher):
-    """An application of release 0.2.0 records nothing, so an administrator must track its descriptor."""
-    suffix, create = '.key', ApplicationKey.create
-
-
 TYPES = {AnySigner: 'ed25519 p256 p384 secp256k1 bip32_seed rsa2048 rsa4096 ml_dsa_65',
          Cipher: 'aes256_gcm aes256_gcm_caller_iv rsa3072', Mac: 'hmac_sha256', Agreer: 'x25519 p256_ecdh p384_ecdh'}
 ROTATED = 'aes256_gcm', 'threshold-signer', 'threshold-cipher', 'threshold-agreer', 'transit-key'
-COMMON = {
-    **{name: (kind, f'--type {name} --replicas 3') for kind, names in TYPES.items() for name in names.split()},
-    **{name: THINGS[name] for name in ('threshold-signer', 'threshold-cipher', 'imported-key', 'split-secret', 'disk',
-                                       'transit-key', 'kv-secret')},
-}
 RELEASED_THINGS = {
-    '0.2.0': {**COMMON, 'imported-key': (Imported, '--type ed25519'),
-              'application-key': (OutsideKey, '--type aes256_gcm --grant ' + policy('encryption'))},
-    '0.3.0': {**COMMON, 'imported-threshold-key': (Imported, '--type ed25519 --threshold 2'),
-              **{f'threshold-rsa{bits}': (RsaSigner, f'--type rsa{bits} --threshold 2') for bits in (2048, 3072, 4096)},
-              **{name: THINGS[name] for name in ('threshold-agreer', 'login-role', 'application-key',
-                                                 'application-replicas', 'data-owners-key')}},
+    **{name: (kind, f'--type {name} --replicas 3') for kind, names in TYPES.items() for name in names.split()},
+    **{f'threshold-rsa{bits}': (RsaSigner, f'--type rsa{bits} --threshold 2') for bits in (2048, 3072, 4096)},
+    'imported-threshold-key': (Imported, '--type ed25519 --threshold 2'),
+    **{name: THINGS[name] for name in ('threshold-signer', 'threshold-cipher', 'threshold-agreer', 'threshold-ecdsa',
+                                       'imported-key', 'split-secret', 'disk', 'transit-key', 'kv-secret', 'login-role',
+                                       'application-key', 'application-replicas', 'data-owners-key')},
 }
-RELEASED_THINGS['0.5.0'] = RELEASED_THINGS['0.4.0'] = RELEASED_THINGS['0.3.0']
 
 
-def create_all(team, admin, release):
+def create_all(team, admin):
     """Returns the things, each with the result of one use of each version."""
     things = []
-    for name, (kind, options) in RELEASED_THINGS[release].items():
+    for name, (kind, options) in RELEASED_THINGS.items():
         thing = kind(team, name, admin, options)
         try:
             thing.create()

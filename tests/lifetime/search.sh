@@ -16,7 +16,7 @@ if [[ -z ${CHECK_FULL-} ]]; then
     search --seeds 5001-5011 --upkeep --repeat 0
     search --seeds 6051-6150 --customers --repeat 0
 else
-    released=$(tests/lifetime/build_release.sh 56b98f55) || exit 1
+    released=$(tests/lifetime/build_release.sh ecad2fab) || exit 1
     search --seeds 1-1000
     search --seeds 1001-2000 --full --released "$released"
     search --seeds 2001-2300 --restrictions --released "$released"

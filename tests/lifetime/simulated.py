@@ -16,7 +16,6 @@ import healing
 import logs
 import operators
 from harness import vault_host
-from by_hand import ByHand
 from history_text import CHECKED, SETUP, UNDO, History
 from life import Life
 from undo_life import UndoLife
@@ -49,8 +48,7 @@ def live(life, history):
         life.finish()
     elif life.excused:
         life.check_safety()
-    if history.deployment != 'by-hand':
-        healing.every_vault_serves(life)
+    healing.every_vault_serves(life)
     if control.crashes():
         life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
     return is_tolerable
@@ -58,17 +56,14 @@ def live(life, history):
 
 def main(text):
     history = History.parse(text)
-    if history.deployment == 'by-hand':
-        life = Life(ByHand(), ['lost'], history.seed)
-    else:
-        clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
-        is_mixed = history.clients == 'mixed'
-        kind = operators.SealedOperators if history.deployment == 'sealed' else operators.Operators
-        team = kind(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
-                    AGENTS if history.agents == 'running' else ())
-        team.uses_files = history.quorum == 'files' or history.clients != 'present'
-        life_class = UndoLife if history.lane(UNDO) else Life
-        life = life_class(team, history.checking.invariants, history.seed, history.failures == 'judged')
+    clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
+    is_mixed = history.clients == 'mixed'
+    kind = operators.SealedOperators if history.deployment == 'sealed' else operators.Operators
+    team = kind(clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
+                AGENTS if history.agents == 'running' else ())
+    team.uses_files = history.quorum == 'files' or history.clients != 'present'
+    life_class = UndoLife if history.lane(UNDO) else Life
+    life = life_class(team, history.checking.invariants, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,

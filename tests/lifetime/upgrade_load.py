@@ -6,7 +6,7 @@ from functools import partial
 from user_model import Violation
 from harness.reference import Failed, ok
 from released_things import AnySigner
-from things import Cipher, DataOwnersKey, Disk, KvSecret, Secret, Served
+from things import Cipher, DataOwnersKey, KvSecret, Served
 
 HELLO = 'aGVsbG8='
 KINDS = {'whole': ('--replicas', '3'), 'joint': ('--threshold', '2')}
@@ -20,37 +20,27 @@ def expect(found, wanted):
 class Phase:
     """What the callers do at present, besides their uses."""
 
-    def __init__(self, creates=True, repeats=False, excuses_stops=True):
+    def __init__(self):
         self.busy = False  # Otherwise they pause for longer, and write and create only once in each step.
-        self.writes = self.creates = creates  # KV secrets, and keys
-        self.repeats = repeats  # whether a released program may repeat a creation that a change overtakes
-        self.excuses_stops = excuses_stops  # whether it may fail to create a key at the moment when a vault stops
-        self.recovers = True
-        self.settled = threading.Event()  # clear during the upgrade or a change of administrators
-        self.settled.set()
-        self.changes = 0  # how many of those have begun
-        self.stops = 0  # It rises before and after a vault stops, and so is odd meanwhile.
+        self.writes = True  # KV secrets and new keys
 
     def change(self, action, *args):
-        self.settled.clear()
-        self.changes += 1
         self.busy = True
         try:
             action(*args)
         finally:
             self.busy = False
-            self.settled.set()
 
 
 class Caller(threading.Thread):
-    """Repeats its calls. It retries none but those that UPGRADING.md excepts."""
+    """Repeats its calls. It retries none that has failed."""
     rounds_for_all = 1  # after so many rounds, it has used all that it has
 
-    def __init__(self, name, phase, is_released):
+    def __init__(self, name, phase):
         super().__init__(name=name, daemon=True)
-        self.phase, self.is_released = phase, is_released
+        self.phase = phase
         self.rounds, self.failures, self.ending = 0, [], threading.Event()
-        self.longest_s, self.repeated, self.cut_short, self.created = 0, 0, 0, []
+        self.longest_s, self.created = 0, []
         self.is_due, self.awaited = False, 0  # It does not pause until it has made the awaited number of rounds.
 
     def run(self):
@@ -72,21 +62,10 @@ class Caller(threading.Thread):
 
     def make_round(self):
         is_due, self.is_due = self.phase.busy or self.is_due, False
-        if is_due and self.phase.creates:
-            self.create_once()
         if is_due and self.phase.writes:
+            self.create(str(self.rounds))
             self.write(str(self.rounds))
         self.use()
-
-    def create_once(self):
-        """UPGRADING.md says that a program before 0.4.0 may fail to create a key at the moment when a vault stops."""
-        stops = self.phase.stops
-        try:
-            self.create(str(self.rounds))
-        except Failed:
-            if not (self.phase.excuses_stops and self.is_released) or (stops == self.phase.stops and stops % 2 == 0):
-                raise
-            self.cut_short += 1
 
     def create(self, suffix):
         """Creates its kinds of keys. For each, it adds a function that uses it to `created`."""
@@ -94,22 +73,10 @@ class Caller(threading.Thread):
     def write(self, suffix):
         """Likewise for a KV secret."""
 
-    def creation(self, action, *args, **more):
-        """A program of 0.2.0 may have to repeat a creation that a new generation of the vaults overtakes."""
-        changes, settled = self.phase.changes, self.phase.settled.is_set()
-        try:
-            action(*args, **more)
-        except Failed:
-            if not (self.phase.repeats and self.is_released) or (settled and changes == self.phase.changes):
-                raise
-            self.phase.settled.wait()
-            self.repeated += 1
-            self.creation(action, *args, **more)
-
 
 class Client(Caller):
     def __init__(self, name, phase, team, who):
-        super().__init__(name, phase, team is team.released)
+        super().__init__(name, phase)
         self.team, self.who = team, who
         for kind, options in KINDS.items():
             team.released.does(who, 'key', 'create', '--type', 'ed25519', '--name', f'{who}-{kind}', *options)
@@ -121,27 +88,24 @@ class Client(Caller):
     def use(self):
         for kind in KINDS:
             self.sign(f'{self.who}-{kind}')
-        if self.phase.recovers:
-            expect(self.team.does(self.who, 'key', 'recover', '--key', self.who + '-split'), 'a secret')
+        expect(self.team.does(self.who, 'key', 'recover', '--key', self.who + '-split'), 'a secret')
 
     def create(self, suffix):
         for kind in KINDS:
             name = f'{self.who}-{kind}-{suffix}'
-            self.creation(self.team.does, self.who, 'key', 'create', '--type', 'ed25519', '--name', name, *KINDS[kind])
+            self.team.does(self.who, 'key', 'create', '--type', 'ed25519', '--name', name, *KINDS[kind])
             self.created.append(partial(self.sign, name))
 
 
 class Application(Caller):
-    """`agents` has the agent that serves each mount."""
-
     def __init__(self, name, phase, team, who):
-        super().__init__(name, phase, team is team.released)
-        self.team, self.who, self.agents = team, who, {'transit': who, 'secret': who}
+        super().__init__(name, phase)
+        self.team, self.who = team, who
         self.create('first')
         self.write('first')
 
     def call(self, method, route, **body):
-        return self.team.request(self.agents[route.split('/')[0]], method, route, **body)
+        return self.team.request(self.who, method, route, **body)
 
     def encrypt(self, name):
         sealed = self.call('POST', 'transit/encrypt/' + name, plaintext=HELLO)['ciphertext']
@@ -156,16 +120,12 @@ class Application(Caller):
 
     def create(self, suffix):
         name = f'{self.who}-{suffix}'
-        self.creation(self.call, 'POST', 'transit/keys/' + name, type='aes256-gcm96')
+        self.call('POST', 'transit/keys/' + name, type='aes256-gcm96')
         self.created.append(partial(self.encrypt, name))
 
     def write(self, suffix):
         name = f'{self.who}-{suffix}'
-        store = partial(self.call, 'POST', 'secret/data/' + name, data={'name': name})
-        if self.agents['secret'] == self.who:
-            self.creation(store)
-        else:  # its agent has been updated
-            store()
+        self.call('POST', 'secret/data/' + name, data={'name': name})
         self.created.append(partial(self.read, name))
 
 
@@ -173,18 +133,18 @@ class User(Caller):
     """Uses one thing after the other, with the programs that created them, and keeps what it encrypts or stores."""
 
     def __init__(self, name, phase, things):
-        super().__init__(name, phase, True)
+        super().__init__(name, phase)
         self.things, self.rounds_for_all = things, len(things)
 
     def use(self):
         thing = self.things[self.rounds % len(self.things)]
         if isinstance(thing, AnySigner):
             thing.sign()
-        elif self.phase.recovers or not isinstance(thing, (Secret, Disk)):
+        else:
             thing.verify(thing.results[-1])
         if isinstance(thing, KvSecret):
             if self.phase.writes:
-                self.creation(lambda: thing.results.append(thing.use()))
+                thing.results.append(thing.use())
         elif isinstance(thing, (Cipher, DataOwnersKey, Served)):
             thing.results.append(thing.use())
 
@@ -200,7 +160,5 @@ def check(callers, step, uses_all):
     for caller in callers:
         found, caller.failures = caller.failures, []
         failures += [f'{caller.name}, one of {len(found)}: {failure}' for failure in found[:3]]
-    excepted = sum(caller.repeated + caller.cut_short for caller in callers)
     ok(f'{step}: no call has failed in {sum(caller.rounds for caller in callers)} rounds of up to '
-       f'{max(caller.longest_s for caller in callers):.0f} s' +
-       (f', apart from {excepted} creations that the notes except' if excepted else ''), not failures, *failures)
+       f'{max(caller.longest_s for caller in callers):.0f} s', not failures, *failures)

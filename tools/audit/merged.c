@@ -272,8 +272,7 @@ static void note_limits(const struct history *h)
 {
     const struct tool *t = h->t;
     if (h->logs.whole && !h->logs.team)
-        tool_note(t, "this history lacks the team's changes; if the vaults run an earlier release, "
-                     "update them");
+        tool_note(t, "this history lacks the team's changes");
     if (tool_nth_if_taken(t, "archive", 0))
         tool_note(t, "the archive has only the keys that the group auditors may audit");
     else if (h->logs.whole)

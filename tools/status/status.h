@@ -11,7 +11,7 @@ PL_CHECKED pl_err tool_inventory(struct pl_health **out, struct tool *t, struct 
 PL_CHECKED pl_err tool_metrics_text(struct pl_wr *out, const struct pl_health *h);
 PL_CHECKED pl_err tool_metrics_write(const char *path, const struct pl_health *h);
 
-/* Whether it is a KV secret whose shares the vaults do not show, as older vaults never do. */
+/* Whether it is a KV secret whose shares the vaults do not show. */
 static inline bool tool_is_hidden_path(const struct pl_key_health *k)
 {
     return k->is_path && k->verdict == PL_VERDICT_UNKNOWN;

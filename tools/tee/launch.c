@@ -106,9 +106,8 @@ static void share_tee(struct command *c, const struct pl_tee_self *self)
         share_tpm(c, self);
         return;
     }
-    /* Podman's AppArmor profile denies writes below /sys, so the reports are mounted elsewhere. The
-     * usual path is for images with release 0.3.0 of the library. Only root owns the reports. */
-    add(c, "--volume=/sys/kernel/config:/sys/kernel/config");
+    /* Podman's AppArmor profile denies writes below /sys, so the reports are mounted elsewhere.
+     * Only root owns the reports. */
     add(c, "--volume=%s:" INSIDE "/reports", pl_tee_reports());
     add(c, "--env=PLEIAD_TSM_REPORTS=" INSIDE "/reports");
     add(c, "--cap-add=DAC_OVERRIDE");

@@ -335,8 +335,6 @@ pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l
     PL_TRY(pl_kv_entry_new(&k->entry, hsm, NULL, ""));
     begin(k);
     PL_TRY(pl_register_list(reg, l));
-    /* A vault of an earlier release counts as having no guarded records, and sends no page. */
-    pl_kept_slots_clear(&k->kept, l->vaults & ~k->paged);
     PL_TRY(find_doubtful(k));
     for (size_t i = 0; i < k->doubtfuls; i++)
         PL_TRY(read_again(k, &k->doubtful[i]));

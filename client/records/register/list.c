@@ -314,8 +314,8 @@ void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t
     snprintf(l->detail, sizeof(l->detail), "vault %s", pl_short_id_of(reg->vault_id[vault]).text);
 }
 
-/* Released vaults refuse the member `guarded`, so a plain listing sends it only to those that ask
- * for it. Returns whether to ask the vault again. */
+/* A plain listing sends the field `guarded` only to the vaults that ask for it.
+ * Returns whether to ask the vault again. */
 static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                          pl_err e)
 {

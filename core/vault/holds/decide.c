@@ -115,7 +115,7 @@ static pl_err refuse(struct pl_turn *t, pl_err e, const char *start, const char 
     return e;
 }
 
-/* A client of release 0.3.0 takes a denied deletion for a sign that the copy is gone. */
+/* A denied deletion could be taken for a sign that the copy is gone. */
 static bool is_removal(const struct pl_turn *t)
 {
     return t->asked == PL_OP_DELETE || t->asked == PL_OP_DESTROY;

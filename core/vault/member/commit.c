@@ -79,7 +79,7 @@ pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
     /* Other dealers may have given up their shares, so no version may hold up a reshare. Its commit
      * keeps the versions that this dealer has derived meanwhile. */
     PL_TRY(c->terms.m.kind == PL_API_CEREMONY_ROTATE ? pl_ceremony_check_latest(t) : PL_OK);
-    c->m.has_votes = false; /* dealers of release 0.3.0 must accept the proof too */
+    c->m.has_votes = false;
     PL_TRY(pl_api_write_ceremony(&proof, &c->m));
     next.voted = true;
     /* Subkeys stay as they are, so only a member that leaves stops using them. */

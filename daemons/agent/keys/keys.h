@@ -356,9 +356,6 @@ PL_CHECKED pl_err agent_labels_read(struct agent_labels *out, const struct agent
                                     const char *name);
 PL_CHECKED pl_err agent_labels_write(const struct agent *agent, const char *name,
                                      const struct agent_labels *labels);
-/* Whether the agent and the module of release 0.3.0 would read the labels and ignore no
- * restriction. */
-bool agent_labels_are_plain(const struct agent_labels *labels);
 
 /* DENIED if the PKCS#11 attributes with which the key was created rule out this operation. */
 PL_CHECKED pl_err agent_key_check_use(const struct agent_client *c, struct agent_key *key,

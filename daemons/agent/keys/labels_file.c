@@ -2,14 +2,11 @@
  * descriptor and cannot change, so its labels are kept here. Without the file, the label is the
  * name.
  *
- *     {"labels": [TEXT, ...], "certificate": TEXT, "public": TEXT, "subject": TEXT}
+ *     {"labels2": [TEXT, ...], "certificate": TEXT, "public": TEXT, "subject": TEXT,
+ *      "forbidden": ["sign", ...], "mechanisms": [NUMBER, ...]}
  *
- * A TEXT is a string, or {"hex": DIGITS} for other bytes. Release 0.3.0 reads only short strings as
- * labels, and would ignore restrictions. A file with more than that therefore has "labels2" in
- * place of "labels", which that release refuses. It may then also have
- *
- *     "forbidden": ["sign", ...], "mechanisms": [NUMBER, ...]
- */
+ * A TEXT is a string, or {"hex": DIGITS} for other bytes. The first version of the file has
+ * "labels" in place of "labels2". */
 #include "daemons/agent/keys/keys.h"
 
 #include "base/json.h"
@@ -41,19 +38,6 @@ bool agent_is_text(struct pl_span bytes)
         if (bytes.p[i] < ' ' || bytes.p[i] == 0x7f)
             return false;
     return pl_utf8_ok(bytes);
-}
-
-static bool is_plain(const struct agent_label *label)
-{
-    return label->n <= PL_AGENT_NAME_MAX && agent_is_text(agent_label_span(label));
-}
-
-bool agent_labels_are_plain(const struct agent_labels *labels)
-{
-    for (size_t i = 0; i < labels->n; i++)
-        if (labels->label[i].n == 0 || !is_plain(&labels->label[i]))
-            return false;
-    return is_plain(&labels->certificate) && !labels->restrictions && !labels->mechanisms.n;
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -162,10 +146,9 @@ static bool append(json_t *file, const char *member, json_t *item)
 
 static bool fill(json_t *file, const struct agent_labels *labels)
 {
-    const char *member = agent_labels_are_plain(labels) ? "labels" : "labels2";
     bool ok = true;
     for (size_t i = 0; i < labels->n; i++)
-        ok &= append(file, member, text_of(&labels->label[i]));
+        ok &= append(file, "labels2", text_of(&labels->label[i]));
     for (unsigned bit = 0; bit < RESTRICTIONS; bit++)
         if (labels->restrictions >> bit & 1)
             ok &= append(file, "forbidden", json_string(restriction_words[bit]));

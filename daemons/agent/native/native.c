@@ -19,8 +19,6 @@ struct exchange {
 
 enum { ALL_VERSIONS = INT32_MAX };
 
-enum form { BRIEF, DETAILED, COMPLETE };
-
 static bool was_generated(struct agent_key *key)
 {
     if (!key->origin_known) {
@@ -69,17 +67,14 @@ static void write_numbered(struct pl_wr *out, struct pl_agent_key entry)
     pl_agent_key_write(out, &entry);
 }
 
-static pl_err write_detailed(struct exchange *x, struct agent_key *key, struct pl_agent_key entry,
-                             enum form form, bool is_numbered)
+static pl_err write_labels(struct exchange *x, struct agent_key *key, struct pl_agent_key entry,
+                           bool is_numbered)
 {
     struct agent_labels labels;
     json_auto_t *identity = agent_key_identity(key);
     PL_TRY(agent_labels_read(&labels, x->client->agent, key->name));
-    entry.flags |= PL_AGENT_KEY_DETAILED;
-    if (form == COMPLETE)
-        entry.flags |= PL_AGENT_KEY_COMPLETE | (was_generated(key) ? PL_AGENT_KEY_GENERATED : 0);
-    else if (x->request.op == PL_AGENT_LIST && !agent_labels_are_plain(&labels))
-        return PL_OK;
+    entry.flags |= PL_AGENT_KEY_DETAILED | PL_AGENT_KEY_COMPLETE;
+    entry.flags |= was_generated(key) ? PL_AGENT_KEY_GENERATED : 0;
     entry.identity = pl_span_str(json_string_value(identity));
     entry.restrictions = labels.restrictions;
     entry.mechanisms = agent_label_span(&labels.mechanisms);
@@ -104,8 +99,7 @@ static uint32_t plain_version(const struct agent_key *key)
 }
 
 /* `numbered` is the version whose label and id end with its number, or 0 for the plain ones. */
-static pl_err write_version(struct exchange *x, struct agent_key *key, enum form form,
-                            uint32_t numbered)
+static pl_err write_version(struct exchange *x, struct agent_key *key, uint32_t numbered)
 {
     const struct agent *agent = x->client->agent;
     struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
@@ -123,27 +117,19 @@ static pl_err write_version(struct exchange *x, struct agent_key *key, enum form
     entry.flags |= pl_hsm_key_threshold(key->handle) ? PL_AGENT_KEY_THRESHOLD : 0;
     entry.flags |= agent_permits(x->client, key->name, true) ? PL_AGENT_KEY_MANAGED : 0;
     entry.flags |= agent_key_is_certified(agent, key->name) ? PL_AGENT_KEY_CERTIFIED : 0;
-    if (form != BRIEF)
-        return write_detailed(x, key, entry, form, numbered > 0);
-    pl_agent_key_write(&x->data, &entry);
-    return PL_OK;
-}
-
-static pl_err write_key(struct exchange *x, struct agent_key *key, enum form form)
-{
-    return write_version(x, key, form, 0);
+    return write_labels(x, key, entry, numbered > 0);
 }
 
 /* A key pair that was never rotated has only its plain label. */
-static pl_err write_versions(struct exchange *x, struct agent_key *key, enum form form)
+static pl_err write_versions(struct exchange *x, struct agent_key *key)
 {
-    PL_TRY(write_key(x, key, form));
+    PL_TRY(write_version(x, key, 0));
     if (!key->type->public_n || key->newest == 1)
         return PL_OK;
     for (uint32_t version = key->oldest_usable; version <= key->newest; version++) {
         if (x->sought != ALL_VERSIONS && x->sought != version)
             continue;
-        const pl_err e = write_version(x, key, form, version);
+        const pl_err e = write_version(x, key, version);
         if (pl_err_code(e) != PL_E_KEY_VERSION) /* or else a restore has lost it */
             PL_TRY(e);
     }
@@ -152,9 +138,7 @@ static pl_err write_versions(struct exchange *x, struct agent_key *key, enum for
 
 static pl_err write_listed(struct exchange *x, struct agent_key *key)
 {
-    const uint32_t known = x->request.version ? x->request.version : PL_AGENT_HMAC_SHA256;
-    const enum form form = !x->request.data.n ? BRIEF : x->request.extra.n ? COMPLETE : DETAILED;
-    return key->type->agent <= known ? write_versions(x, key, form) : PL_OK;
+    return key->type->agent <= x->request.version ? write_versions(x, key) : PL_OK;
 }
 
 static pl_err search_by(struct agent_matches *out, const struct exchange *x, uint8_t kind,
@@ -172,7 +156,7 @@ static pl_err search(struct agent_matches *out, struct exchange *x)
     const uint8_t kind = pl_rd_u8(&r);
     const struct pl_span value = pl_rd_bytes(&r, pl_rd_left(&r));
     if (kind != PL_AGENT_BY_ID && kind != PL_AGENT_BY_LABEL) {
-        x->sought = kind ? ALL_VERSIONS : 0;
+        x->sought = ALL_VERSIONS;
         return agent_catalog_find(out, x->client,
                                   kind == PL_AGENT_WITH_CERTIFICATES ? AGENT_CERTIFIED : AGENT_ALL,
                                   PL_LIT(""));
@@ -199,6 +183,7 @@ static pl_err list(struct exchange *x)
 {
     struct agent_matches found PL_CLEANUP(agent_matches_free) = {0};
     struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
+    PL_REQUIRE(x->request.extra.n, CLIENT_RELEASE);
     if (*x->name)
         return list_one(x);
     PL_TRY(search(&found, x));
@@ -206,31 +191,6 @@ static pl_err list(struct exchange *x)
     for (size_t i = 0; i < keys.n; i++) /* a key that cannot be listed hides no other */
         agent_log_failure(x->client, "list", keys.key[i]->name, write_listed(x, keys.key[i]));
     return PL_OK;
-}
-
-/* Here a name is also the label, which no other key may have. A key that was relabelled keeps its
- * name, so a new key with its old label gets another one, unless the client cannot read labels. */
-static pl_err create(struct exchange *x)
-{
-    const struct pl_agent_request *r = &x->request;
-    const bool detailed = r->flags & PL_AGENT_DETAILED;
-    struct pl_rd data = pl_rd(r->data);
-    const struct pl_agent_key wanted = {
-        .type = pl_rd_u8(&data),
-        .flags = r->flags & PL_AGENT_EXPORTABLE ? PL_AGENT_KEY_EXPORTABLE : 0,
-        .id = r->extra,
-        .label = r->name};
-    PL_REQUIRE(pl_type_row_of_agent(wanted.type)->agent, KEY_TYPE);
-    PL_REQUIRE(r->extra.n <= PL_AGENT_ID_MAX, INPUT_SIZE);
-    if (*x->name) {
-        PL_TRY(agent_key_check_manager(x->client, x->name));
-        PL_TRY(agent_key_fetch(x->client->agent, x->name));
-        PL_TRY(agent_catalog_check_unused(x->client->agent, AGENT_LABEL, r->name, ""));
-    }
-    PL_TRY(agent_object_create(&x->key, x->client, *x->name && !detailed ? x->name : NULL, &wanted,
-                               false, pl_rd_bytes(&data, pl_rd_left(&data))));
-    x->version = x->key->newest;
-    return write_key(x, x->key, detailed ? DETAILED : BRIEF);
 }
 
 static pl_err create_object(struct exchange *x)
@@ -243,9 +203,9 @@ static pl_err create_object(struct exchange *x)
     if (wanted.flags & PL_AGENT_KEY_SESSION)
         return agent_session_key_create(&x->data, x->client, wanted, x->request.extra);
     const bool decrypts = x->request.flags >> PL_AGENT_SCHEME_SHIFT == PL_SCHEME_PKCS1;
-    PL_TRY(agent_object_create(&x->key, x->client, NULL, &wanted, decrypts, x->request.extra));
+    PL_TRY(agent_object_create(&x->key, x->client, &wanted, decrypts, x->request.extra));
     x->version = x->key->newest;
-    return write_key(x, x->key, COMPLETE);
+    return write_version(x, x->key, 0);
 }
 
 /* Reads which label the client means, and refuses a handle of an earlier key with this name. */
@@ -285,9 +245,9 @@ static pl_err set_attribute(struct exchange *x)
     struct pl_span label;
     PL_TRY(read_object(&label, x));
     if (attribute == PL_AGENT_SET_CERTIFICATE_LABEL && is_numbered(x, label))
-        return write_version(x, x->key, DETAILED, cut_version(&label)); /* it keeps its number */
+        return write_version(x, x->key, cut_version(&label)); /* it keeps its number */
     PL_TRY(agent_labels_set(x->client, x->key, label, attribute, pl_rd_bytes(&r, pl_rd_left(&r))));
-    return write_key(x, x->key, DETAILED);
+    return write_version(x, x->key, 0);
 }
 
 static pl_err delete_key(struct exchange *x)
@@ -359,12 +319,7 @@ static pl_err use_pair(struct exchange *x)
 static pl_err sign_salted(struct exchange *x)
 {
     PL_TRY(pl_agent_take_salt_length(&x->salt_length, &x->request.data));
-    const pl_err e = use_pair(x);
-    if (pl_err_code(e) == PL_E_JSON_UNKNOWN)
-        return agent_explain(PL_FAIL(KEY_TYPE_OP),
-                             "a vault of release 0.5.0 or earlier signs only with a salt as long "
-                             "as the digest; upgrade the key's vaults");
-    return e;
+    return use_pair(x);
 }
 
 static pl_err try_downwards(struct exchange *x, pl_err e)
@@ -402,7 +357,6 @@ static pl_err decrypt(struct exchange *x)
     return first;
 }
 
-/* Earlier modules name no version. */
 static pl_err certified_version(uint32_t *out, struct exchange *x)
 {
     PL_TRY(agent_keys_refresh(&(struct agent_keys){&x->key, 1}, false));
@@ -447,7 +401,6 @@ static const struct operation {
 } operations[] = {
     {"unknown", NULL, 0, 0, false},
     [PL_AGENT_LIST] = {"list", list, 0, 0, false},
-    [PL_AGENT_CREATE] = {"create", create, 0, PL_AGENT_EXPORTABLE | PL_AGENT_DETAILED, false},
     [PL_AGENT_SIGN] = {"sign", use_pair, PL_HSM_SIGN, PL_AGENT_DIGEST | PL_AGENT_SCHEME, true},
     [PL_AGENT_VERIFY] = {"verify", use_pair, PL_HSM_VERIFY, PL_AGENT_DIGEST | PL_AGENT_SCHEME,
                          true},

@@ -19,11 +19,11 @@ PL_CHECKED pl_err agent_labels_remove(const struct agent_client *c, struct agent
 PL_CHECKED pl_err agent_name_choose(char out[static PL_HSM_NAME_MAX + 1],
                                     const struct agent_client *c, struct pl_span label);
 
-/* Creates the token key of PL_AGENT_CREATE_OBJECT. `name` is NULL if the agent is to choose it.
+/* Creates the token key of PL_AGENT_CREATE_OBJECT.
  * `decrypts`: the client has asked for a key that does. */
 PL_CHECKED pl_err agent_object_create(struct agent_key **out, const struct agent_client *c,
-                                      const char *name, const struct pl_agent_key *wanted,
-                                      bool decrypts, struct pl_span raw);
+                                      const struct pl_agent_key *wanted, bool decrypts,
+                                      struct pl_span raw);
 
 /* Each appends the data of its response. */
 PL_CHECKED pl_err agent_session_key_create(struct pl_wr *out, const struct agent_client *c,

@@ -86,19 +86,14 @@ static pl_err create(struct agent_key **out, const struct agent_client *c,
     struct agent_labels labels;
     PL_TRY(read_attributes(&labels, wanted, name));
     const bool restricted = labels.restrictions || labels.mechanisms.n;
-    const pl_err e =
-        restricted ? make_restricted(out, c, &order, &labels, raw) : make(out, c, &order, raw);
-    if (order.unwrap_pkcs1 && pl_err_code(e) == PL_E_POLICY_NAME)
-        return agent_explain(e, "a vault of release 0.3.0 does not know `unwrap_pkcs1`; upgrade "
-                                "it, or do not set CKA_DECRYPT");
-    PL_TRY(e);
+    PL_TRY(restricted ? make_restricted(out, c, &order, &labels, raw) : make(out, c, &order, raw));
     PL_TRY(agent_labels_write(c->agent, name, &labels));
     (*out)->restrictions_due_ms = 0;
     PL_TRY(agent_id_store(c->agent, name, wanted->id));
     return order.unwrap_pkcs1 ? warn_unless_pkcs1(*out) : PL_OK;
 }
 
-pl_err agent_object_create(struct agent_key **out, const struct agent_client *c, const char *name,
+pl_err agent_object_create(struct agent_key **out, const struct agent_client *c,
                            const struct pl_agent_key *wanted, bool decrypts, struct pl_span raw)
 {
     struct pl_wr exported PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_SEALED_MAX);
@@ -112,8 +107,8 @@ pl_err agent_object_create(struct agent_key **out, const struct agent_client *c,
     }
     PL_TRY(agent_label_check(c, wanted->label));
     PL_TRY(agent_label_check(c, wanted->public_label));
-    PL_TRY(name ? PL_OK : agent_name_choose(chosen, c, wanted->label));
+    PL_TRY(agent_name_choose(chosen, c, wanted->label));
     PL_TRY(wanted->sealed.n ? agent_session_key_export(&exported, c, wanted) : PL_OK);
-    return create(out, c, order_of(wanted, name ? name : chosen, decrypts), wanted,
+    return create(out, c, order_of(wanted, chosen, decrypts), wanted,
                   wanted->sealed.n ? pl_wr_span(&exported) : raw);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The deployment that release 0.4.0 founded runs the commands of UPGRADING.md, while an application uses its agent.
+"""The deployment that the last release founded runs the commands of UPGRADING.md, while an application uses its agent.
 
 usage: upgrade.py RELEASED NEW     the source tree of that release, with build/gcc, and today's build folder
 
@@ -73,7 +73,7 @@ def set_up():
     must('mkdir laptop/build; ln -s ../../debs laptop/build')
     found(RELEASED)
     ok('the released agent serves', eventually(lambda: not attempt('shop', USE)[0]), journal('shop'))
-    ok('the released maintainer begins the archive', eventually(lambda: archive_has('pleiad-audit-archive-1')),
+    ok('the released maintainer begins the archive', eventually(lambda: archive_has('pleiad-audit-archive')),
        journal('keeper'))
 
 
@@ -141,7 +141,9 @@ def test():
     check_machines()
     ok('the status finds no problem, and asks for no upgrade', 'no problems' in screen and 'upgrade' not in screen,
        screen)
-    ok('the maintainer continues the archive', eventually(lambda: archive_has('pleiad-audit-archive-[23]')),
+    must('touch updated')
+    run('shop', USE)
+    ok('the maintainer continues the archive', eventually(lambda: must(f'find {ARCHIVE} -type f -newer updated')),
        journal('keeper'))
     status, screen = attempt('Ann', 'pleiad sign --key release team.json > signature;'
                                     f'pleiad audit read --key release --archive {ARCHIVE}')

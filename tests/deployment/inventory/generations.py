@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Restrictions reach every generation of an application's shares.
 
-usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
+usage: generations.py PART...
 """
 import glob
 import os
@@ -363,41 +363,10 @@ def unrecorded(team):
     require_tracking(team, 'f')
 
 
-def released(team, program):
-    write('old.profile', team.does('ann', 'sim', 'measure', '--as', APP, '--measured', ANCHOR, '--', program))
-    write('old.json', team.does('ann', 'policy', 'new', 'disk', '--app', 'billing=old.profile'))
-    team.does('ann', 'team', 'add', '--policy', 'old.json', 'old', *team.quorum())
-    must(*team.command(program, 'luks', 'format', '--grant', 'old.json', '--size', '17', 'g.img'))
-    must('cp', '--sparse=always', 'g.img', 'g.old')
-    must(*team.command(program, 'luks', 'reshare', '--grant', 'old.json', 'g.img'))
-    require_tracking(team, 'g')
-    write('both.json', team.does('ann', 'policy', 'new', 'secret', '--app=old=old.profile',
-                                 f'--app=new={HOME}/app/billing.profile'))
-    team.does('ann', 'team', 'add', '--policy', 'both.json', 'both', *team.quorum())
-    team.does(APP, 'key', 'split', '--name=h', '--grant', 'both.json', input='text')
-    team.does(APP, 'key', 'recover', '--key=both/h')  # the folder is now a cache of records
-    must(*team.command(program, 'key', 'reshare', '--grant', 'both.json', '--key', 'h'))
-    freeze = 'key', 'freeze', '--key', 'both/h'
-    fails('so does that of a named secret', team.at('ann', *freeze), 'may be generation 1')
-    team.does('ann', 'key', 'track', write('h.key', read(team.folder(APP) + '/keys/h.key')))
-    succeeds('until they are tracked', team.at('ann', *freeze),
-             team.does('ann', 'key', 'status', '--key', './h.key').count('frozen') == 4)
-    write('mixed.json', team.does('ann', 'policy', 'new', 'signing', '--app=old=old.profile',
-                                  f'--app=new={HOME}/app/billing.profile'))
-    team.does('ann', 'team', 'add', '--policy', 'mixed.json', 'mixed', *team.quorum())
-    done = team.at(APP, 'key', 'create', '--type=p256', '--name=i', '--grant', 'mixed.json')
-    path = re.search('only by its path, (.*)', done.stderr)[1]
-    ok("it signs with a new build's key by the path that the creation names",
-       must(*team.command(program, 'sign', '--key', path, '--json', 'mixed.json')))
-
-
 def test():
     team = Team()
     for argument in sys.argv[1:]:
-        if argument.isidentifier():
-            globals()[argument](team)
-        else:
-            released(team, os.path.realpath(argument))
+        globals()[argument](team)
 
 
 play(test, end)

@@ -13,7 +13,6 @@ foreach name, story : {'providers': [], 'providers_in_turn': ['in_turn'], 'provi
   test('rebuild_' + name, simulated, args: [files('providers.py'), story], env: reference_env,
     depends: reference_programs + [enrold], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
-# tests/lifetime/released.sh runs the last scenario.
 foreach name : ['life', 'limits', 'readers']
   test('unlinkable_' + name, simulated, args: [files('unlinkable.py'), name], protocol: 'tap', timeout: 900,
     env: reference_env + {'WITNESS_VAULT': vaultd_witness.full_path()}, depends: reference_programs + [vaultd_witness],

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """A team's unlinkable secret: what its vaults are told, and what it gives up. TAP.
 
-    unlinkable.py life | limits | readers | released PLEIAD
+    unlinkable.py life | limits | readers
 
-The vaults are those of $WITNESS_VAULT, which write down all that they receive and log. PLEIAD is the command of 0.4.0.
+The vaults are those of $WITNESS_VAULT, which write down all that they receive and log.
 """
 import base64
 import contextlib
@@ -17,12 +17,11 @@ import sys
 from rebuilding import Team, decode
 from harness import vault_host
 from harness.joining import PARTS, grams, only, recorded_at
-from harness.reference import (APP, CUSTODIANS, PLEIAD, WithVaults, end, ok, play, policy, read, refused, said, works,
+from harness.reference import (APP, CUSTODIANS, WithVaults, end, ok, play, policy, read, refused, said, works,
                                write)
 from harness.waiting import approve, ask
 
 WITNESS = os.environ['WITNESS_VAULT']
-RELEASED = os.path.realpath(sys.argv[-1])
 TAG_BYTES = 8  # A hold has only the start of each handle.
 CHECKPOINT = re.compile(rb'old \d+\n([\w+/=]+\n)*\npleiad/vault/([^\n]+\n)+\n|\xe2\x80\x94 pleiad/[^\n]+\n|'
                         rb'/witness/[^\n]+\n')
@@ -311,40 +310,5 @@ def readers(team):
 
 
 # ---- Release 0.4.0
-
-def released(team):
-    def old(who, command):
-        team.program = RELEASED
-        done = team.at(who, *command.split(), input='another secret')
-        team.program = PLEIAD
-        return done
-
-    def is_unharmed(when):
-        ok(f'{when}, it is unharmed', team.recovers('db') and team.verdict('db') == 'ok' and not team.advice('db') and
-           team.descriptor('db') == before, team.advice('db'))
-        ok('and no vault is told of another share', not linked_by_one(team, 'db'), linked_by_one(team, 'db'))
-
-    team.create('db', '--unlinkable')
-    before = team.descriptor('db')
-    refused('that release refuses it', old('cy', 'key recover --key db'), 'db.key', '/typ')
-    for who, command in (('ann', 'status'), ('ann', 'drill --all'), ('ann', 'repair --all'), ('cy', 'repair --all'),
-                         ('maintainer', 'maintain --once --backup maintained'), ('ann', 'repair --give-up --key db'),
-                         ('ben', 'repair --key db'), ('cy', 'repair --key db')):
-        done = old(who, command)
-        ok(f"{who}'s {command} fails for it", done.returncode and 'db: ' in said(done), said(done))
-        is_unharmed('after that')
-    for who, command in itertools.product(('ben', 'cy'), ('split --name', 'freeze --key', 'delete --key',
-                                                          'reshare --key')):
-        refused(f"{who}'s key {command} is refused", old(who, f'key {command} db'), 'db')
-        others = [piece for piece in team.advice('db') if piece['kind'] != 'name']
-        ok("which affects only the name's pins", team.recovers('db') and team.descriptor('db') == before and not others,
-           others)
-    team.does('ann', 'repair', '--all')
-    is_unharmed('after a repair')
-    works('that release takes a backup', old('ann', 'constellation backup backups'))
-    team.restore()
-    ok('from which the secret returns', team.recovers('db'), team.status())
-    ok('and no vault is told of another share', not linked_by_one(team, 'db'), linked_by_one(team, 'db'))
-
 
 play(lambda: globals()[sys.argv[1]](Witnessed()), end)

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from harness.native_socket import creation
 from harness.reference import APP, HOME, Reference, b64, constellation, end, ok, play, policy, read, run, said, write
 
 from harness import kms_client as kms
@@ -19,7 +20,7 @@ from harness import kms_client as kms
 TEXT = b64(b'text')
 WHOLE = 'this key is whole in each of its 3 vaults, because '
 RESTORED_VERSIONS_MAX = 100
-CREATE, ED25519, AES = 2, 1, 4  # of agent_protocol.h
+ED25519, AES = 1, 4  # of agent_protocol.h
 
 
 class SoleOwner(Reference):
@@ -138,7 +139,7 @@ def agents():
             got[1]['warnings']) == (((1, 3), [WHOLE + cause]) if cause else ((2, 4), None)),
            got)
     for name, kind in ('token-signer', ED25519), ('token-cipher', AES):
-        agent.native(CREATE, name, data=bytes([kind]))
+        agent.native(*creation(name, bytes([kind])))
     ok('PKCS#11 makes a threshold signing key, and a whole AES key that the log names',
        (size('token-signer', folder), size('token-cipher', folder)) == ((2, 4), (1, 3)) and
        [event['key'] for event in agent.events('key-custody')] == ['index', 'loose', 'token-cipher'] and

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The life of threshold P-256 keys on the reference deployment. cheaters.py has the members that cheat.
 
-usage: p256.py uses|losses|released PLEIAD     PLEIAD is the command of release 0.4.0, from tests/lifetime/released.sh
+usage: p256.py uses|losses
 """
 import hashlib
 import json
@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives import hashes
 from harness.agents import Agent, b64, must, read, run
 from harness.disaster import (BEN, Reference, ann, backup, deploy, desks, end, lose, ok, play, pleiad, recover, refused,
                               said, stop, vaults, write)
-from harness.ecdsa_keys import ECDSA, MESSAGE, THRESHOLD, Key, policy_with_quota
+from harness.ecdsa_keys import ECDSA, MESSAGE, Key, policy_with_quota
 from harness.killing import CEREMONY, can_kill
 from harness.reference import Host
 from harness.simulator_control import arm, end_faults, on_node
@@ -337,54 +337,4 @@ def losses():
     is_healthy('the two newer shares suffice for the repair', *keys)
 
 
-def released_vaults(old):
-    must(old, 'dev', 'up', '--team', '--no-maintainer')
-    refused('the released command creates no such key', run(old, 'key', 'create', *THRESHOLD, '--name', 'ca'),
-            'THRESHOLD_TYPE')
-    for command in ['create'], ['import', new_key_file()]:
-        refused(f'released vaults refuse to {command[0]} one', ann('key', *command, *THRESHOLD, '--name', 'ca'),
-                'update the vaults')
-    done = ann('status')
-    ok('which leaves nothing behind', done.returncode == 0 and 'no unaccounted copies' in done.stdout
-       and not json.loads(pleiad('key', 'list', '--json')), said(done))
-    ok('and the name free', ann('key', 'create', '--type', 'p256', '--name', 'ca').returncode == 0)
-    must(old, 'dev', 'down')
-    os.rename('.pleiad', 'released')
-
-
-def released_upkeep(old, folder):
-    """Whatever these say about the key, they must leave it alone."""
-    for command in (['status'], ['key', 'list'], ['repair', '--all'], ['constellation', 'backup', folder],
-                    ['maintain', '--once', '--backup', 'maintained', '--dir', team.folder('maintainer')]):
-        done = run(old, *command)
-        assert done.returncode in (0, 1), said(done)
-
-
-def released():
-    old = sys.argv[2]
-    released_vaults(old)
-    custodians = deploy(team=new_team)[1:]
-    key = Key(team, 'ca')
-    for command in 'sign --json', 'key public', 'key rotate', 'key reshare', 'key attest', 'key freeze', 'drill':
-        refused(f'the released `{command}` refuses the key', run(old, *command.split(), '--key', 'ca'),
-                'a current version of Pleiad')
-    for who in 'ann', 'cy':
-        refused(f'{who} cannot give it up, as the released status suggests',
-                run(old, 'repair', '--give-up', '--key', 'ca', '--dir', team.folder(who)), 'may still have the key')
-    released_upkeep(old, 'whole')
-    is_healthy('the released status, repair, backup and maintainer leave it as it was', key)
-    ok('and the status finds no problem', ann('status').returncode == 0, said(ann('status')))
-    lose(list(vaults())[:1])
-    released_upkeep(old, 'degraded')
-    problems = [piece['text'] for piece in team.status()['advice'] if 'backup' not in piece['text']]
-    ok('after the loss of a host, its only problem is the lost share', problems == ['ca: 3 of 4 shares left'], problems)
-    pleiad('repair', '--all')
-    is_healthy('which the present repair replaces', key)
-    key = Key(team, 'saved')
-    released_upkeep(old, 'last')
-    restore(list(vaults()), custodians, 'last')
-    pleiad('repair', '--all')
-    is_healthy('a backup that the released command has taken restores such a key', key)
-
-
-play({'uses': uses, 'losses': losses, 'released': released}[sys.argv[1]], end)
+play({'uses': uses, 'losses': losses}[sys.argv[1]], end)

@@ -34,7 +34,7 @@ OPERATIONS = {
     'SIGN': ('ed', b'text', False), 'VERIFY': ('ed', b'text', False), 'ENCRYPT': ('aes', b'text', False),
     'DECRYPT': ('aes', bytes(32), False), 'MAC': ('hmac', b'text', False), 'MAC_VERIFY': ('hmac', b'text', False),
     'AGREE': ('ed', bytes(32), False), 'CERTIFICATES': ('ed', b'', False), 'STORE_CERTIFICATES': ('ed', b'', True),
-    'SET': ('ed', b'\6subject', True), 'DELETE': ('spare', b'', True), 'CREATE': ('new-native', native.AES, True),
+    'SET': ('ed', b'\6subject', True), 'DELETE': ('spare', b'', True),
     'SIGN_SALTED': ('ed', bytes(36), False)}
 ED25519, AES = 1, 4
 EXPORTABLE, SESSION = 1, 128
@@ -48,8 +48,8 @@ def source(name):
 
 
 ROUTES = {' '.join(row) for row in re.findall(r'\{"([A-Z]+)", "(.*?)",', source('daemons/agent/server/routes.c'))}
-NUMBERS = {name: number for number, name in enumerate(re.findall(r'^    PL_AGENT_(\w+)', re.search(
-    r'enum pl_agent_op \{.*?\};', source('integrations/agent_protocol/agent_protocol.h'), re.S)[0], re.M), 1)}
+NUMBERS = dict(zip(re.findall(r'^    PL_AGENT_(\w+)', re.search(
+    r'enum pl_agent_op \{.*?\};', source('integrations/agent_protocol/agent_protocol.h'), re.S)[0], re.M), [1, *range(3, 99)]))
 
 
 def request_for(route, mount='transit'):
@@ -118,7 +118,7 @@ def fields_of(complete_key):
 
 def handle_of(agent, name):
     """The identity and the label, with which a request changes or deletes a key."""
-    _, _, _, label, _, identity, *_ = fields_of(agent.native(native.LIST, name, b'\1', b'\1')[2])
+    _, _, _, label, _, identity, *_ = fields_of(agent.native(*native.listing(name))[2])
     return vec(identity) + vec(label)
 
 
@@ -129,7 +129,7 @@ def ssh(agent, message):
 
 
 def ssh_signing(agent, name):
-    public = fields_of(agent.native(native.LIST, name, b'\1', b'\1')[2])[2]
+    public = fields_of(agent.native(*native.listing(name))[2])[2]
     return b'\x0d' + vec(vec(b'ssh-ed25519') + vec(public)) + vec(b'text') + bytes(4)
 
 
@@ -143,9 +143,9 @@ def native_operations(agent):
         ok(f'{operation} needs --{"manage" if manages else "allow"} for its key', denied == [manages, True, False],
            denied)
     with acting_as(USER):
-        searches = ('', b''), ('other-ed', b''), ('', native.BY_LABEL + b'other-ed'), ('', native.BY_ID + b'other-ed')
-        found = {name for search in searches for name in native.entries(agent.native(native.LIST, *search)[2])}
-        ok("no search finds another user's key", found == {'aes', 'ed', 'hmac', 'new-native'}, found)
+        searches = (), ('other-ed',), ('', native.BY_LABEL + b'other-ed'), ('', native.BY_ID + b'other-ed')
+        found = {name for each in searches for name in native.entries(agent.native(*native.listing(*each))[2])}
+        ok("no search finds another user's key", found == {'aes', 'ed', 'hmac'}, found)
         ok('--allow neither generates nor imports a key', all(
             create_object(agent, label, restrictions=restrictions, raw=raw)[0] == native.DENIED
             for label in (b'', b'new-key') for restrictions in (0, NO_COPY) for raw in (b'', bytes(range(32)))))
@@ -265,7 +265,7 @@ def start():
     site.agents = [agent, site.agent('agent2', '--kms-key', 'kept')]
     site.store('first')
     for name in 'aes', 'spare':
-        assert agent.native(native.CREATE, name, native.AES)[0] == native.OK
+        assert agent.native(*native.creation(name, native.AES))[0] == native.OK
     for name in 'ed', 'hmac', 'other-ed', 'other-hmac', 'other-aes':
         kind = {'ed': 'ed25519', 'hmac': 'hmac', 'aes': 'aes256-gcm96'}[name.removeprefix('other-')]
         assert agent.put('keys/' + name, type=kind)[0] == 200

@@ -63,7 +63,7 @@ def replaced_keys(first, second):
 def frozen_key(site, agent):
     def served():
         return (agent.put('hmac/idle', input='')[0] == 200, 'idle' in agent.get('keys?list=true')[1]['keys'],
-                bool(agent.native(native.LIST, 'idle')[2]))
+                bool(agent.native(*native.listing('idle'))[2]))
     before = served()
     site.does('ann', 'key', 'freeze', '--key', 'idle')
     ok('a frozen key leaves the listings, and its HMAC keys stop', all(before) and not any(after_following(served)))

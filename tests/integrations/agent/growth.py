@@ -10,7 +10,7 @@ import signal
 import sys
 import time
 
-from harness.native_socket import BY_ID, BY_LABEL, LIST, entries
+from harness.native_socket import BY_ID, BY_LABEL, entries, listing
 from harness.agents import Agent, UnixHTTP, end, must, ok, play, pleiad, read, run, until, write
 
 DESCRIPTION_S = 5
@@ -30,8 +30,9 @@ def requests(name):
 
 def operations(agent):
     signed = run('ssh-keygen', '-Y', 'sign', '-U', '-f', 'a-login.pub', '-n', 'file', env=agent.env)
-    return (signed.returncode == 0, list(entries(agent.native(LIST, '', BY_LABEL + b'a-label')[2])),
-            list(entries(agent.native(LIST, '', BY_ID + b'a-label')[2])), agent.put('encrypt/a-data', plaintext='')[0])
+    return (signed.returncode == 0, list(entries(agent.native(*listing('', BY_LABEL + b'a-label'))[2])),
+            list(entries(agent.native(*listing('', BY_ID + b'a-label'))[2])),
+            agent.put('encrypt/a-data', plaintext='')[0])
 
 
 def cost(agent, others):
@@ -63,7 +64,7 @@ def changes(agent):
     ok('a rotation elsewhere shows after SIGHUP', until(lambda: offered('a-login') == newest('a-login')))
     write('.pleiad/keys/a-label.id', '\ufeff0102\r\n')
     ok('an id that was written by hand is found',
-       list(entries(agent.native(LIST, '', BY_ID + b'\1\2')[2])) == ['a-label'])
+       list(entries(agent.native(*listing('', BY_ID + b'\1\2'))[2])) == ['a-label'])
     os.rename('.pleiad/keys/a-login.key', 'a-login.key')
     ok('a removed descriptor is not offered', offered('a-login') == [])
     os.rename('a-login.key', '.pleiad/keys/a-login.key')

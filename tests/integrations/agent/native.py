@@ -9,9 +9,9 @@ from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from harness.transit_api import verifies
 from harness.agents import ok, pleiad, read, vec, write
-from harness.native_socket import (AES, CALLER_IV, CERTIFICATES, CERTIFIED, CREATE, DECRYPT, DENIED, DIGEST, ENCRYPT,
-                                   EXISTS, INVALID, LIST, MAC, MAC_VERIFY, MISMATCH, NO_KEY, OK, P256, SIGN, STORE,
-                                   TOO_LARGE, UNSUPPORTED, VERIFY, entries)
+from harness.native_socket import (AES, CALLER_IV, CERTIFICATES, CERTIFIED, DECRYPT, DENIED, DIGEST, ENCRYPT,
+                                   INVALID, LIST, MAC, MAC_VERIFY, MISMATCH, NO_KEY, OK, P256, SIGN, STORE,
+                                   TOO_LARGE, UNSUPPORTED, VERIFY, creation, entries, listing)
 
 
 def certificate(public_key):
@@ -25,7 +25,7 @@ def certificates(agent, key):
     own, other = certificate(key), certificate(ec.generate_private_key(ec.SECP256R1()).public_key())
     chain, file = vec(own) + vec(other), '.pleiad/keys/web.crt'
     ok('a chain is stored', agent.native(STORE, 'web', chain)[0] == OK
-       and entries(agent.native(LIST, 'web')[2])['web']['flags'] & CERTIFIED)
+       and entries(agent.native(*listing('web'))[2])['web']['flags'] & CERTIFIED)
     ok("another key's certificate is not", agent.native(STORE, 'web', vec(other))[0] == INVALID)
     ok('the chain is still there', agent.native(CERTIFICATES, 'web')[2] == chain)
     write(file, '\ufeff' + read(file).replace('\n', '\r\n') + '\r\n')
@@ -56,16 +56,16 @@ def older_versions(agent):
 
 
 def test(agent):
-    created = entries(agent.native(CREATE, 'web', P256, b'\x01\xff')[2])['web']
+    created = entries(agent.native(*creation('web', P256, b'\x01\xff'))[2])['web']
     ok('a new key is listed with its id', created['id'] == b'\x01\xff'
-       and entries(agent.native(LIST)[2])['web'] == created, created)
+       and entries(agent.native(*listing())[2])['web'] == created, created)
     key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), created['point'])
     digest = hashlib.sha384(b'hello').digest()
     raw = agent.native(SIGN, 'web', digest, flags=DIGEST)[2]
     der = utils.encode_dss_signature(int.from_bytes(raw[:32], 'big'), int.from_bytes(raw[32:], 'big'))
     ok('it signs a SHA-384 digest', verifies(key, der, b'hello', ec.ECDSA(hashes.SHA384())))
     ok('and verifies it', agent.native(VERIFY, 'web', digest, raw, DIGEST)[0] == OK)
-    agent.native(CREATE, 'gcm', AES)
+    agent.native(*creation('gcm', AES))
     sealed = agent.native(ENCRYPT, 'gcm', b'hello', b'header')[2]
     agent.put('keys/gcm/rotate')
     ok('AES-GCM decrypts after a rotation', agent.native(DECRYPT, 'gcm', sealed, b'header') == (OK, 1, b'hello'))
@@ -76,7 +76,6 @@ def test(agent):
                                   ('a wrong tag', MISMATCH, (MAC_VERIFY, 'hook', b'', tag)),
                                   ("the caller's IV for an ordinary key", INVALID,
                                    (ENCRYPT, 'gcm', vec(b'i' * 12), b'', CALLER_IV)),
-                                  ('a taken name', EXISTS, (CREATE, 'web', P256)),
                                   ('an unknown key', NO_KEY, (SIGN, 'none')),
                                   ('a path', INVALID, (SIGN, '../web')),
                                   ('an unknown operation', UNSUPPORTED, (200, 'web')),
@@ -84,5 +83,8 @@ def test(agent):
                                   ('a large message', TOO_LARGE, (MAC, 'hook', bytes(200000)))):
         got = agent.native(*request)
         ok(f'{name} has its status', got[0] == status, got)
+    status, _, message = agent.native(LIST)
+    ok('the first request of an older module names the way forward',
+       status == INVALID and b'older than release 0.6.0' in message, status, message)
     certificates(agent, key)
     older_versions(agent)

@@ -9,7 +9,7 @@ import time
 
 from harness.agents import PLEIAD, Agent, must
 from harness.kms_client import Client
-from harness.native_socket import LIST, MAC, UNAVAILABLE
+from harness.native_socket import MAC, UNAVAILABLE, listing
 from harness.reference import end, ok, path, play, read, skip, until, write
 from harness.workloads import SECRET, Site
 
@@ -52,7 +52,7 @@ def folder(site, agent):
     key = colleagues_key(site)
     must('mount', '-o', 'remount,ro', home)
     reports('with a read-only folder', agent, key, 'FILE_ACCESS')
-    ok('so does PKCS#11', agent.native(MAC, key)[0] == agent.native(LIST, key)[0] == UNAVAILABLE)
+    ok('so does PKCS#11', agent.native(MAC, key)[0] == agent.native(*listing(key))[0] == UNAVAILABLE)
     ok('the log has the path', site.folder('agent1') in str(agent.events('unhealthy')), read(agent.log))
     must('mount', '-o', 'remount,rw', home)
     recovers(agent, key)

@@ -77,10 +77,6 @@ def import_rsa(s, *more):
                            *((kind, big(value)) for kind, value in numbers.items()), *more])
 
 
-def listed_by_older_module(agent):
-    return native.entries(agent.native(native.LIST, '', b'\x01', version=14)[2])
-
-
 def labels(s, agent):
     for label in 'Root CA', '../up', 'a\nb', 'Schlüssel', '☃', 'x' * 1024:
         public, private = pair(s, TOKEN, (P.CKA_LABEL, label))
@@ -88,9 +84,6 @@ def labels(s, agent):
         ok(f'a key has the label {label[:12]!a}', len(found) == 1 and signs(s, found[0], public_key(s, public)))
     ok('its name follows the label', any(name.startswith('Root-CA-') for name in names()), names())
     ok('a longer label is refused', error(pair, s, TOKEN, (P.CKA_LABEL, 'x' * 1025)) == 'CKR_ATTRIBUTE_VALUE_INVALID')
-    older = {key['label'] for key in listed_by_older_module(agent).values()}
-    ok('a module of 0.3.0 gets only labels that it can read',
-       older == {label.encode() for label in ('Root CA', '../up', 'Schlüssel', '☃')}, older)
     twins = [pair(s, TOKEN, (P.CKA_LABEL, 'twice'), (P.CKA_ID, [n]))[0] for n in (1, 2)]
     ok('two keys have one label', sorted(get(s, key, P.CKA_ID)[0] for key in find(s, 'twice')) == [(1,), (2,)]
        and get(s, twins[0], P.CKA_EC_POINT) != get(s, twins[1], P.CKA_EC_POINT))
@@ -143,9 +136,8 @@ def restrictions(s, agent, team):
     ok('and for Transit', agent.put('sign/decrypts', input=b64(b'x'))[0] == 403
        and agent.put('sign/imported', input=b64(b'x'))[0] == 200)
     ok('and cannot be lifted', error(s.setAttributeValue, key, [(P.CKA_SIGN, True)]) == 'CKR_ATTRIBUTE_READ_ONLY')
-    ok('release 0.3.0 gets neither the key nor a file that it would misread',
-       'decrypts' not in listed_by_older_module(agent)
-       and json.loads(read(KEYS + '/decrypts.labels')) == {'labels2': ['decrypts'], 'forbidden': ['sign']})
+    ok('the file has the restriction',
+       json.loads(read(KEYS + '/decrypts.labels')) == {'labels2': ['decrypts'], 'forbidden': ['sign']})
     key = import_rsa(s, TOKEN, (P.CKA_LABEL, 'signs'), (P.CKA_DECRYPT, False))
     ok('CKA_DECRYPT false holds', error(s.decrypt, key, bytes(256), OAEP) == 'CKR_KEY_FUNCTION_NOT_PERMITTED'
        and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'render', '--key', 'signs'))
@@ -161,7 +153,7 @@ def restrictions(s, agent, team):
         ok(f'a {kind} key can be neither modifiable nor destroyable',
            error(s.setAttributeValue, key, [(P.CKA_LABEL, 'other')]) == error(s.destroyObject, key)
            == 'CKR_ACTION_PROHIBITED')
-    key = native.entries(agent.native(native.LIST, 'decrypts', version=14)[2])
+    key = native.entries(agent.native(*native.listing('decrypts'))[2])
     ok('the agent enforces them too', 'decrypts' in key
        and agent.native(native.SIGN, 'decrypts', b'x')[0] == native.DENIED)
     before = names()
