@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""No repair touches a tracked descriptor's copies, or those of a damaged record.
-
-    records.py [PLEIAD]    also tries the repair of that program, which is an earlier release's
-"""
+"""No repair touches a tracked descriptor's copies, or those of a damaged record."""
 import hashlib
 import json
 import os

@@ -38,11 +38,13 @@ static pl_err read_log(struct pl_audit_reader *r, size_t i, pl_audit_callback *e
     v->key_list[0] = 'k';
     v->position.archived_s = given.archived_s;
     for (; v->page < given.size; v->page++) {
-        const struct pl_audit_entry entry = {.index = v->page,
-                                             .when_s = given.entries_s,
-                                             .receipt = v->page < given.proved ? "receipt" : NULL,
-                                             .json = {"{}", 2}};
-        PL_REQUIRE(each(arg, &entry), NET_CANCELLED);
+        const struct pl_audit_entry entry = {.index = v->page, .when_s = given.entries_s};
+        const struct pl_audit_chain chain = {.checkpoint = "note",
+                                             .entries = PL_LIT("x"),
+                                             .next = v->page + 1,
+                                             .latest_s = given.entries_s};
+        PL_REQUIRE(v->page < given.proved ? r->take_chain(arg, &chain) : each(arg, &entry),
+                   NET_CANCELLED);
     }
     if (given.skips_to)
         v->page = given.skips_to;
@@ -167,18 +169,15 @@ TEST(a_file_is_dated_by_the_later_clock_and_ends_with_its_day)
 TEST(neither_a_misdated_entry_nor_a_later_page_hides_an_entry)
 {
     struct extension x PL_CLEANUP(extension_free) = {.progress = &reached,
-                                                     .lines = pl_wr_heap(4096),
-                                                     .vault =
-                                                         &(struct pl_audit_vault){.logged = 0}};
+                                                     .lines = pl_wr_heap(4096)};
     struct pl_audit_chain page = {
         .checkpoint = "note", .entries = PL_LIT("x"), .next = 1, .latest_s = NOW};
     CHECK(take_chain(&x, &page));
     page.latest_s = 1;
     CHECK(take_chain(&x, &page));
-    CHECK(take_entry(&x, &(struct pl_audit_entry){.index = 1, .when_s = 1, .receipt = ""}));
-    CHECK(take_entry(&x, &(struct pl_audit_entry){.index = 2}));
+    CHECK(!take_entry(&x, &(struct pl_audit_entry){.index = 1, .when_s = 1}));
     page.next = 9;
-    CHECK(take_chain(&x, &page) && x.head.next == 2 && x.latest_s == NOW);
+    CHECK(take_chain(&x, &page) && x.head.next == 1 && x.latest_s == NOW);
 }
 
 /* Adds a file with one entry, and with these ages of that entry and of the file. */
