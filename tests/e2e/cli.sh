@@ -65,7 +65,7 @@ complete_words() { # words..., the last is being completed
         "$work/completion" "$@"
 }
 ok "it completes nouns" test "$(complete_words pleiad comp)" = completion
-ok "it completes verbs" test "$(complete_words pleiad completion b)" = bash
+ok "it completes verbs" test "$(complete_words pleiad collateral f)" = fetch
 ok "it completes options" test "$(complete_words pleiad completion bash --ver)" = --verbose
 ok "also of a command without verbs" test "$(complete_words pleiad sign --names)" = --namespace
 finish

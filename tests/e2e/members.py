@@ -1,5 +1,5 @@
 """Vaults that are each other's witnesses, each on a machine of its own: started, stopped, set back, copied."""
-import os, shutil, signal, subprocess
+import json, os, shutil, signal, subprocess
 
 import vaultd
 from harness import configuration
@@ -67,7 +67,8 @@ def make_keys(member, client, n=1):
 
 
 def witness(member):
-    return configuration.witness(member.at, event(member.now.text(), "ready"))
+    shown = subprocess.run([PLEIAD, "vault", "status", "--json", member.at], env=ENV, capture_output=True, check=True).stdout
+    return configuration.witness(member.at, json.loads(shown)["evidence"])
 
 
 def first_config(members):

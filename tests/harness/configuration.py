@@ -30,9 +30,8 @@ def operator(home):
     return key, b64u(key.public_key().public_bytes(DER, serialization.PublicFormat.SubjectPublicKeyInfo))
 
 
-def witness(endpoint, keys):
-    """`keys` is the vault's evidence, or its event `ready`."""
-    return {'key': keys['witness_key'], 'log': keys['log_key'], 'url': f'https://{endpoint}/witness'}
+def witness(endpoint, evidence):
+    return {'key': evidence['witness_key'], 'log': evidence['log_key'], 'url': f'https://{endpoint}/witness'}
 
 
 def witnesses(listed):
@@ -59,8 +58,14 @@ def load(path):
     return json.loads(read(path))['config']
 
 
+def root(config):
+    leaves = (bytes([len(name)]) + name.encode() + hashlib.sha256(canonical(value)).digest()
+              for name, value in sorted(config.items()))
+    return hashlib.sha256(b'pleiad config root 1\0' + b''.join(leaves)).hexdigest()
+
+
 def successor(old, changes):
-    return {**old, **changes, 'serial': old['serial'] + 1, 'replaces': hashlib.sha256(canonical(old)).hexdigest()}
+    return {**old, **changes, 'serial': old['serial'] + 1, 'replaces': root(old)}
 
 
 def retiring(old, logs, joining=()):

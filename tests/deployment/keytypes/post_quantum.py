@@ -11,7 +11,7 @@ import sys
 
 UNITS = [os.path.abspath(name) for name in sys.argv[1:]]
 
-from harness import openssl35  # noqa: E402
+from harness import configuration, openssl35  # noqa: E402
 from harness.cryptoki import mechanism, result, second_token, words  # noqa: E402
 from harness.key_commands import MESSAGE, contents, public, refused, to_file  # noqa: E402
 from harness.agents import PLEIAD, Agent, b64, end, must, ok, play, pleiad, read, run, skip, work, write  # noqa: E402
@@ -205,7 +205,9 @@ def sealing():
 
 
 def required():
-    pleiad('constellation', 'set', '--with', write('with.json', '{"post_quantum": true}'), '--yes')
+    old = configuration.load('.pleiad/config.json')
+    configuration.write('.pleiad/config.json', configuration.successor(old, {'post_quantum': True}), '.pleiad')
+    restart()
     sign = ('sign', '--json', '--key', 'rsa')
     ok('once it is required, a new client signs', status() == (True, True, True) and pleiad(*sign))
     done = run(PLEIAD, *sign, env=OLD)

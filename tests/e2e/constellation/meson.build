@@ -17,6 +17,8 @@ test('constellation_patched', simulated, args: files('patched.py'), depends: typ
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_adopt', simulated, args: files('adopt.py'), depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
+test('constellation_heir', simulated, args: files('heir.py'), depends: typed_programs,
+  suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_terms', simulated, args: files('terms.py'), depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 600)
 foreach name : ['debug', 'derived', 'restarted']

@@ -3,7 +3,6 @@
 import base64
 import json
 import os
-import shutil
 import time
 import uuid
 
@@ -84,8 +83,11 @@ def tokens():
 
 def reconfigure(changes):
     """Returns what the operator is told."""
-    done = run("constellation", "set", "--with", save("changes.json", changes), "--yes")
-    assert done.returncode == 0, done.stderr
+    done = run("constellation", "set", "--with", save("changes.json", changes), "--yes", "--wait", "0")
+    assert "CONSTELLATION_PENDING" in done.stderr, done.stderr  # No service manager restarts these vaults.
+    must("dev", "down")
+    must("dev", "up")
+    must("constellation", "resume")
     os.remove(path("anchor.json"))
     must("identity", "anchor", "--out", "anchor.json")
     return done.stderr
