@@ -308,10 +308,10 @@ static int fetch(struct collateral_job *j)
     int code = -1;
     for (unsigned i = 0; tool_nth(j->t, "vault", i); i++)
         code = worse(code, fetch_for(j, tool_nth(j->t, "vault", i), true));
+    for (unsigned i = 0; tool_nth(j->t, "evidence", i); i++)
+        code = worse(code, fetch_for(j, tool_nth(j->t, "evidence", i), false));
     if (code >= 0)
         return code;
-    if (evidence)
-        return fetch_for(j, evidence, false);
     return fmspc ? fetch_family(j, fmspc) : renew_all(j);
 }
 
@@ -447,6 +447,7 @@ static const struct tool_opt fetch_opts[] = {
     {.name = "evidence",
      .arg = TOOL_FILE,
      .meta = "FILE",
+     .repeats = true,
      .help = "fetch what this quote, report or certificate needs"},
     {.name = "tee",
      .arg = TOOL_CHOICE,

@@ -193,7 +193,7 @@ static int carry_out(struct constellation *c, const char *with)
 static int finish(struct constellation *c, enum proposal proposal)
 {
     const int code = authorities_plan(c, proposal, NULL);
-    return code < 0 ? carry_out(c, NULL) : code;
+    return code < 0 ? carry_out(c, tool_nth_if_taken(c->t, "with", 0)) : code;
 }
 
 static int unknown_member(const struct tool *t, const char *name)
@@ -259,7 +259,10 @@ static int add(struct tool *t)
         return code;
     c->pending |= tool_flag(t, "pin-witnesses") && !c->r.pin_witnesses;
     c->r.pin_witnesses |= tool_flag(t, "pin-witnesses");
-    return finish(c, PROPOSE_NEW);
+    if (!is_given(t, "with"))
+        return finish(c, PROPOSE_NEW);
+    c->pending = c->order.configures = true;
+    return finish(c, PROPOSE_NONE);
 }
 
 int constellation_begin(struct constellation **out, struct tool *t)
@@ -477,6 +480,10 @@ static const struct tool_opt add_opts[] = {
      .meta = "VAULT",
      .repeats = true,
      .help = "in a team, let one administrator hand this vault's shares over to the new one"},
+    {.name = "with",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "a JSON object of configuration fields to replace in the same change"},
     TCB_OPT,
     MIN_TCB_OPT,
     PIN_OPT,

@@ -22,18 +22,19 @@ def test():
     head, log = old.events("log-open")[-1], c.json("vault", "status", old.endpoint)["evidence"]["log_key"]
     old.kill()
 
-    changes("the old vault is retired", others, "remove", old.endpoint, "--force", "--yes")
     backups = [{"log": log, "size": int(head["entries"]), "root": head["root"]}]
-    c.write("backups.json", json.dumps({"backups": backups}).encode())
-    changes("its backup is named", others, "set", "--with", "backups.json", "--yes")
-    heir = old
+    c.write("backups.json", json.dumps({"retired": [log], "backups": backups}).encode())
+    heir, old_id = old, old.id
     heir.disk += "-heir"
     heir.start()
     heir.id = heir.events("ready")[-1]["vault_id"]
     heir.options = ["--restore", c.path("copy")]
-    changes("a new vault on its machine is added", [*others, heir], "add", heir.endpoint, "--yes")
+    changes("a new vault on its machine is added", [*others, heir], "add", heir.endpoint,
+            "--replace", old_id, "--force", "--with", "backups.json", "--yes")
     restored = heir.events("restored")
     ok("and has taken over the key", restored and restored[0]["keys"] == "1", restored)
+    c.write("done.json", b'{"backups": null}')
+    changes("the field is removed again", [*others, heir], "set", "--with", "done.json", "--yes")
 
 
 play(test, end)
