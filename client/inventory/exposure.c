@@ -35,6 +35,15 @@ static size_t first_protected(const struct pl_chain *chain)
     return i;
 }
 
+/* Returns whether one of the first n rosters lists a vault. */
+static bool had_vaults(const struct pl_chain *chain, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (chain->roster[i]->m.vaults.n)
+            return true;
+    return false;
+}
+
 static void warn_of_old_material(struct pl_health *h)
 {
     const struct pl_chain *chain = &h->hsm->anchor->list->chain;
@@ -50,8 +59,9 @@ static void warn_of_old_material(struct pl_health *h)
         "replace it with a new key if that matters",
         is_change ? "the administrators or custodians changed" : "the team was upgraded",
         when.text);
-    /* A team that got its annex with its first vaults has nothing older. */
-    bool has_past = is_change, has_undated = false;
+    /* A quorum that ended before the first vaults joined has had no disk to keep. A team that got
+     * its annex with its first vaults has nothing older either. */
+    bool has_past = is_change && had_vaults(chain, first), has_undated = false;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
         has_undated |= e->key.item_class != PL_ITEM_KEY;
