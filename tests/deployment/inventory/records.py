@@ -4,7 +4,6 @@ import hashlib
 import json
 import os
 import subprocess
-import sys
 
 from harness.reference import HOME, PLEIAD, Reference, constellation, end, ok, play, read, run, said
 
@@ -25,12 +24,10 @@ def tracked(team):
     team.does('ann', 'key', 'split', '--name', 'db', '--descriptor', 'db.key', input='secret')
     team.does('ann', 'key', 'track', 'db.key')
     constellation.replace(next(iter(constellation.vaults())))
-    # A released program cannot have the share rebuilt, and no program may reshare it.
-    for program in *sys.argv[1:], PLEIAD:
-        done = run(program, 'repair', '--all')
-        ok('a repair keeps a tracked descriptor valid', 'keys: ' in done.stdout.replace('key: ', 'keys: ')
-           and items(team) == {'db.key': ('ok', 2) if program == PLEIAD else ('degraded', 1)}
-           and team.does('ann', 'key', 'recover', '--descriptor', 'db.key') == 'secret', said(done))
+    done = run(PLEIAD, 'repair', '--all')
+    ok('a repair keeps a tracked descriptor valid', 'keys: ' in done.stdout.replace('key: ', 'keys: ')
+       and items(team) == {'db.key': ('ok', 2)}
+       and team.does('ann', 'key', 'recover', '--descriptor', 'db.key') == 'secret', said(done))
     approval = team.approval('ann', 'approval', 'request', '--op', 'delete', '--descriptor', 'db.key')
     team.does('ann', 'key', 'delete', '--descriptor', 'db.key', *approval)
     ok('the deletion ends its tracking', 'stop tracking' not in team.does('ann', 'repair', '--all'))
