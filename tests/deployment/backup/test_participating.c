@@ -56,7 +56,7 @@ static void leave_state(struct pl_team_state **unowned) { (void)unowned; }
 #define tool_confirm_parts(t) (person.declines ? TOOL_REFUSED : -1)
 #define restore_say_next(...) TOOL_DONE
 #define pl_approval_about(request) (&(struct pl_approval_info){.challenge = {3}})
-#define pl_restore_open(custodian, backup, order) send_parts(order)
+#define pl_restore_open(custodian, backup, ...) send_parts(__VA_ARGS__)
 #define pl_team_about(team) (&(struct pl_team_info){.confirmed = person.is_confirmed})
 #define tool_next_roster(request) pl_span_str(person.declares_no_loss ? "{}" : "{\"lost\":[0]}")
 #define pl_team_check(...) FAILS_IF(person.is_ahead, ROSTER_STALE)

@@ -4,6 +4,7 @@
  *     sdk_application FOLDER ANCHOR SIGNING-POLICY SECRET-POLICY
  */
 #include "pleiad/sdk.h"
+#include "private/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -79,7 +79,7 @@ static pl_err add_first_version(void *arg, struct pl_kv_entry *entry)
 TEST(a_value_in_parts_needs_its_announcement_and_is_not_withdrawn_once_it_counts)
 {
     struct change c PL_CLEANUP(change_free) = {
-        .request = &(struct pl_kv_request){.edit = add_first_version}};
+        .request = &(struct request){.edit = add_first_version}};
     prepare_change(&c);
     CHECK_ERR(commit(&c, c.entry), RECORD_FEW);
     CHECK_OK(announce(&c, c.entry));

@@ -3,6 +3,7 @@
 #include "rows.h"
 
 #include "client/kv/wrapped.h"
+#include "client/vault_list/team.h"
 
 static uint64_t era;
 #define pl_kv_era(anchor) era
