@@ -197,7 +197,7 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
     *i = 2;
     if (noun->cmds->verb && !*noun->cmds->verb) {
         t->cmd = noun->cmds;
-        return argc > 2 ? tool_refuse_removed(t, argv[2]) : -1;
+        return tool_refuse_removed(t, argv[2]);
     }
     if (argc < 3)
         return tool_missing_command(t);

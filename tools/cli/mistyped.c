@@ -31,6 +31,8 @@ int tool_refuse_removed(const struct tool *t, const char *word)
 {
     const char *verb = t->cmd ? t->cmd->verb : "";
     char words[HINT_SIZE];
+    if (!word)
+        return -1;
     (void)snprintf(words, sizeof(words), "%s%s%.*s", verb, *verb ? " " : "",
                    (int)strcspn(word, "="), word);
     for (const struct removed *r = removed; r < removed + sizeof(removed) / sizeof(*removed); r++)

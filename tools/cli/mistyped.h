@@ -8,7 +8,8 @@
 int tool_missing_command(const struct tool *t);
 int tool_unknown_noun(const struct tool *t, const char *word);
 int tool_unknown_verb(const struct tool *t, const char *word);
-/* Names the successor if `word` completes a row of removed.def. Otherwise it returns -1. */
+/* Names the successor if `word`, which may be NULL, completes a row of removed.def. Otherwise it
+ * returns -1. */
 int tool_refuse_removed(const struct tool *t, const char *word);
 /* `word` has its hyphens, and may end in =VALUE. */
 int tool_unknown_option(const struct tool *t, const char *word);
