@@ -49,6 +49,7 @@ def test():
     f.must("constellation", "confirm")
     states = [vault["state"] for vault in f.json("key", "status", "--key", "secret")]
     ok("a whole restore leaves the secret deleted", states == ["deleted", "deleted"], states)
+    f.must("team", "upgrade")
     f.must("key", "destroy", "--key", "secret", "--yes")
     f.must("key", "restore", "secret", "--from", "backups")
     each_custodian(homes, "restore", "--open", "restore.json")

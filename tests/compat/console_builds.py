@@ -75,6 +75,7 @@ def test():
     a.console.stop()
 
     f.write('present', f.app_profile())
+    must('team', 'upgrade', *QUORUM)
     must('profile', 'promote', *LIST, '--name', 'present', 'present', *QUORUM)
     must('team', 'invite', '--out', 'new-invitation.json')
     must('join', 'new-invitation.json', '--dir', 'ben', '--identity', 'ben.pem')

@@ -141,8 +141,6 @@ def check_keys():
 
 
 def check_agent():
-    if KIND == "team":
-        f.must("kv", "migrate", "secret", "--dir", AGENT_HOME)
     with f.agent(*AGENT) as call:
         ok("the KV secret is read", call("GET", "secret/data/app/db")["data"] == PASSWORD)
         ok("and gets a second version", call("PUT", "secret/data/app/db", data={"n": 2})["version"] == 2)
@@ -154,7 +152,8 @@ def check_status():
     status = f.json("status")
     expected = {*KEYS, "db", *["orders", "secret/app/db"] * IS_TEAM}
     ok("status finds every item healthy",
-       {item["name"]: item["verdict"] for item in status["items"]} == dict.fromkeys(expected, "ok"), status)
+       {item["name"]: item["verdict"] for item in status["items"] if not item["name"].startswith("pleiad.kv.")}
+       == dict.fromkeys(expected, "ok"), status)
     ok("but cannot account for the disk's shares", status["unaccounted"] == 4, status)
     if IS_TEAM:
         f.must("key", "track", "disk.img")
@@ -184,6 +183,8 @@ def test():
         check_loss_report(f)
     if IS_TEAM:
         f.must("team", "upgrade", *QUORUM)
+    if KIND == "team":
+        f.must("kv", "migrate", "secret", "--dir", AGENT_HOME)
     if IS_FULL:
         for _, check in reversed(FORMATS):
             check(f)

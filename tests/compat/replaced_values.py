@@ -51,6 +51,7 @@ def returns(name):
 
 def test():
     f.must("dev", "up")
+    f.must("team", "upgrade")
     ok("the replaced values return", returns("small") and returns("large"))
     f.must("constellation", "backup", "backups")
     ok("the next backup continues at the stored positions", returns("late"))

@@ -49,8 +49,9 @@ def first_vaults(team):
     team.does('ann', 'constellation', 'resume')
     team.join('ben')
     second = team.roster('ben')
-    ok('the roster with the first vaults has the annex, as a new basis', second['serial'] == 2 and second['new_basis']
-       and [policy['name'] for policy in second['policies']] == ['pleiad.annex'], second)
+    ok('the first roster names the annex, and the one with the first vaults keeps it', second['serial'] == 2
+       and [policy['name'] for policy in first['policies']] == ['pleiad.annex']
+       and second['policies'] == first['policies'], first, second)
     team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     done = team.at('ann', 'team', 'suspend', '--all')
     ok('it takes suspensions without an upgrade', done.returncode == 0 and team.roster() == second, said(done))

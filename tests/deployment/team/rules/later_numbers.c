@@ -9,7 +9,7 @@
 static pl_err gather(size_t *out_holds, struct behaviour vaults)
 {
     struct pl_later later PL_CLEANUP(pl_later_free) = {0};
-    world_start(NULL, SPEC(.annex = "'numbered_holds':true"));
+    world_start(NULL, SPEC(0));
     world.vaults = vaults;
     struct pl_health *inventory = world_alloc(sizeof(*inventory));
     inventory->summary.members = 4;

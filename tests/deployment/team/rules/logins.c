@@ -21,7 +21,7 @@ static pl_err approve_logins(const char *group, int bytes)
     return pl_team_set_logins(&world.team, "new", pl_bytes_of(pl_span_str(text)));
 }
 
-TEST(logins_need_an_annex_and_a_group_of_agents_and_have_500_kib_together)
+TEST(logins_need_an_upgrade_and_a_group_of_agents_and_have_500_kib_together)
 {
     world_start(NULL, SPEC(.fields = AGENTS, .annex = NO_ANNEX));
     CHECK_ERR(approve_logins("agents", 100), TEAM_CHANGE);

@@ -94,21 +94,19 @@ TEST(a_merge_keeps_the_build_of_either_side_or_is_refused)
         check_merge(&builds, 0, i % builds.n, i / builds.n);
 }
 
-TEST(a_merge_keeps_a_new_basis_and_the_strict_rules_of_either_side)
+TEST(a_merge_keeps_a_new_basis_of_either_side)
 {
-    for (unsigned i = 0; i < 16; i++) {
+    for (unsigned new_basis = 0; new_basis < 4; new_basis++) { /* a bit for each side */
         struct pl_approval *merged PL_CLEANUP(pl_approval_cleanup) = NULL;
         struct pl_approval *both[2];
-        const unsigned new_basis = i % 4, strict = i / 4; /* a bit for each side */
         world_start(NULL, SPEC(0));
         for (unsigned side = 0; side < 2; side++)
             both[side] =
                 request_for(SPEC(.people = side ? "eve=u5" : "fay=u7",
-                                 .fields = new_basis >> side & 1 ? "" : "'new_basis':false",
-                                 .annex = strict >> side & 1 ? "'strict':true" : ""));
+                                 .fields = new_basis >> side & 1 ? "" : "'new_basis':false"));
         MUST(pl_team_redraft(&merged, &world.team, both, 2));
         const struct pl_roster *next = merged->content->roster.next;
-        CHECK(next->m.new_basis == (new_basis != 0) && next->strict == (strict != 0));
+        CHECK(next->m.new_basis == (new_basis != 0));
         CHECK(has_entries(next, SPEC(.people = "eve=u5 fay=u7")));
     }
 }

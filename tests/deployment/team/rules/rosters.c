@@ -192,8 +192,9 @@ static const struct {
 } weakenings[] = {
     {"drops the annex", .next.annex = NO_ANNEX},
     {"drops the manifest", .next.annex = "'holds':null"},
-    {"drops the strict rules", .now.annex = "'strict':true"},
-    {"drops the strict rules", .now.annex = "'strict':true", .next.annex = "'strict':false"},
+    {"drops the numbered holds", .next.annex = "'numbered_holds':null"},
+    {"drops the strict rules", .next.annex = "'strict':null"},
+    {"drops the strict rules", .next.annex = "'strict':false"},
     {"drops the member for the lists", .now.annex = "'applications':{}"},
     {"without starting a new basis", .now.annex = NO_ANNEX, .next.fields = SAME_BASIS},
     {"more than one annex", .next.fields = "'policies':[" NAMES_ANNEX "," NAMES_ANNEX "]"},
@@ -213,8 +214,8 @@ static const struct {
 
 TEST(an_annex_keeps_the_protections_of_the_last_one)
 {
-    world_start(NULL, SPEC(.annex = "'strict':true," LISTS_V1));
-    const char *valid = "'strict':true,'applications':{},'holds':{'floor':5}";
+    world_start(NULL, SPEC(.annex = LISTS_V1));
+    const char *valid = "'applications':{},'holds':{'floor':5}";
     CHECK_OK(pl_annex_follows(world.now, roster_after(world.now, SPEC(.annex = valid)), NULL));
     const char *rivals = TEXT("'previous':['%s'," OTHER "]", hex_of(world.now->sha256));
     CHECK_ERR(pl_annex_follows(world.now, roster_after(world.now, SPEC(.fields = rivals)), NULL),

@@ -203,7 +203,8 @@ static const char *annex_with(const char *changes)
     for (const char *at; (at = strchr(changes, '@'));)
         changes = TEXT("%.*s'%s'%s", (int)(at - changes), changes,
                        base64_of(PL_ARR(world.hold[0]->id)), at + 1);
-    return object_with("'holds':{},'typ':'pleiad-annex-1'", changes);
+    return object_with("'holds':{},'numbered_holds':true,'strict':true,'typ':'pleiad-annex-1'",
+                       changes);
 }
 
 static const char *statement_of(const struct pl_roster *previous, struct roster_spec spec,
@@ -217,9 +218,11 @@ static const char *statement_of(const struct pl_roster *previous, struct roster_
                          previous ? (int)previous->m.serial + 1 : SERIAL,
                          previous ? hex_of(previous->sha256) : TEAM_ID,
                          previous ? hex_of(previous->basis) : TEAM_ID));
-    append(&fields, *annex
-                        ? TEXT("'policies':[{'name':'pleiad.annex','sha256':'%s'}]", hex_of(digest))
-                        : "'policies':[]");
+    const char *policies =
+        *annex ? TEXT("{'name':'pleiad.annex','sha256':'%s'}", hex_of(digest)) : "";
+    if (spec.policies && *spec.policies)
+        append(&policies, spec.policies);
+    append(&fields, TEXT("'policies':[%s]", policies));
     append(&fields, people_fields(text_or(spec.people, "")));
     append(&fields, vault_fields(spec));
     return object_with(fields, spec.fields);

@@ -27,16 +27,17 @@
 
 enum { SERIAL = 5, WORLD_VAULTS = 5, WORLD_HOLDS = 80, WORLD_PAGES = 3, DAY = 86400 };
 
-/* How a roster differs from the default, which has a quorum of two and an empty manifest. */
+/* How a roster differs from the default, which has a quorum of two and a new team's annex. */
 struct roster_spec {
     /* Changes to "ann=a1 ben=a2 cy=a3P dev=u4Q eve=c5 bot=m6". Each member has the first letter of
      * their role and then their credentials. "cy=" removes a member. */
     const char *people;
-    const char *vaults;  /* their numbers; by default "0123" */
-    const char *lost;    /* likewise */
-    const char *fields;  /* that replace those of the roster; null removes one */
-    const char *annex;   /* likewise, or NO_ANNEX; @ stands for the id of the first hold */
-    const char *signers; /* credentials */
+    const char *vaults;   /* their numbers; by default "0123" */
+    const char *lost;     /* likewise */
+    const char *fields;   /* that replace those of the roster; null removes one */
+    const char *annex;    /* likewise, or NO_ANNEX; @ stands for the id of the first hold */
+    const char *policies; /* the entries after the annex */
+    const char *signers;  /* credentials */
 };
 #define SPEC(...) ((struct roster_spec){__VA_ARGS__})
 

@@ -1,0 +1,72 @@
+/* The gate of a team that lacks protections, and its upgrade. */
+#include "client/approvals/approval.h"
+#include "client/team/team.h"
+#include "policy/team/annex.h"
+#include "private/cleanup.h"
+#include "private/requests.h"
+#include "private/upgrade.h"
+
+#include "team_world.h"
+
+static const char *const earlier_annexes[] = {
+    NO_ANNEX,
+    "'holds':null,'strict':null,'numbered_holds':null",
+    "'strict':null,'numbered_holds':null",
+    "'numbered_holds':null",
+};
+
+static const struct pl_roster *request_upgrade(struct pl_approval **out)
+{
+    MUST(pl_team_upgrade(&world.team));
+    MUST(pl_team_request(&world.team, NULL, out));
+    pl_roster_draft_free(&world.team.draft);
+    return (*out)->content->roster.next;
+}
+
+TEST(one_roster_gives_any_earlier_team_the_annex_of_a_new_one)
+{
+    for (EACH_ROW(annex, earlier_annexes)) {
+        struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+        world_start(NULL, SPEC(.annex = *annex));
+        CHECK_ERR(pl_team_change(&world.team, &(struct pl_team_change){.replicas = 2}),
+                  TEAM_CHANGE);
+        const struct pl_roster *next = request_upgrade(&request);
+        CHECK_NAMED(*annex, pl_span_is(next->annex, PL_ANNEX_FIRST));
+        CHECK_OK(pl_annex_follows(world.now, next, NULL));
+    }
+}
+
+TEST(a_change_of_the_vaults_lets_no_other_change_pass)
+{
+    world_start(NULL, SPEC(.annex = NO_ANNEX));
+    CHECK_OK(pl_team_change(&world.team, &(struct pl_team_change){.new_basis = true}));
+    CHECK_ERR(pl_team_change(&world.team, &(struct pl_team_change){.replicas = 2}), TEAM_CHANGE);
+}
+
+TEST(a_team_with_a_full_list_of_policies_keeps_them_all)
+{
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const char *policies = "";
+    for (unsigned i = 0; i < PL_ROSTER_LIST; i++)
+        policies = TEXT("%s%s{'name':'p%u','sha256':'%064x'}", policies, i ? "," : "", i, i);
+    world_start(NULL, SPEC(.annex = NO_ANNEX, .policies = policies));
+    const struct pl_roster *next = request_upgrade(&request);
+    CHECK_OK(pl_annex_follows(world.now, next, NULL));
+    CHECK(next->numbered_holds && next->approved.n == PL_ROSTER_LIST + 1);
+    CHECK(strcmp(next->approved.v[PL_ROSTER_LIST].name, "p63") == 0);
+}
+
+TEST(an_overtaken_upgrade_is_drafted_again_but_no_other_request_is)
+{
+    for (EACH_ROW(annex, earlier_annexes)) {
+        struct pl_approval *upgrade PL_CLEANUP(pl_approval_cleanup) = NULL;
+        struct pl_approval *again PL_CLEANUP(pl_approval_cleanup) = NULL;
+        world_start(NULL, SPEC(.annex = *annex));
+        (void)request_upgrade(&upgrade);
+        struct pl_approval *other = request_for(SPEC(.people = "fay=u7", .annex = *annex));
+        world_adopt(SPEC(.people = "eve=u5", .annex = *annex));
+        CHECK_ERR(pl_team_redraft(&again, &world.team, &other, 1), TEAM_CHANGE);
+        MUST(pl_team_redraft(&again, &world.team, &upgrade, 1));
+        CHECK_NAMED(*annex, again && again->content->roster.next->numbered_holds);
+    }
+}
