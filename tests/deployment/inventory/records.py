@@ -39,15 +39,14 @@ def tracked(team):
 def damaged(team):
     entry = 'kv-' + hashlib.sha256(b'secret/db').hexdigest()[:40]
     team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release', '--replicas', '3')
-    team.agent().http('PUT', '/v1/secret/data/db', '{"data": {"value": "password"}}')
     for name in 'release', entry:
         overwrite(name, b'damaged')
     status, before = team.status('cy'), items(team, 'cy')
     ok('damaged records are named', before.pop(entry)[0] == 'unknown'
        and any('release: the name is contested: ann' in piece['text'] for piece in status['advice'])
        and status['unreadable'] and status['status'] == 'degraded', status)
-    ok("the pinned key and the secret's value are still judged",
-       status['unaccounted'] == 0 and list(before.values()) == [('ok', 2)] * 2, status)
+    ok("the pinned key is still judged",
+       status['unaccounted'] == 0 and list(before.values()) == [('ok', 2)], status)
     for who in 'cy', 'agent1':
         done = team.at(who, 'repair', '--all')
         ok(f'the repair of {who} fails, and destroys nothing',

@@ -9,11 +9,12 @@ import threading
 from harness.reference import ANCHOR, APP, HOME, Reference, constellation, end, ok, play, policy, read, said, write
 
 DISK = 'a "disk"\\\x1b'
-NAMES = ['data', 'release', 'secret/db', 'split', DISK]
+KV_KEY = 'pleiad.kv.'
+NAMES = ['data', 'release', 'secret/db', 'split', KV_KEY, DISK]
 
 
 def verdicts(status):
-    return {item['name']: item['verdict'] for item in status['items']}
+    return {KV_KEY if item['name'].startswith(KV_KEY) else item['name']: item['verdict'] for item in status['items']}
 
 
 def advice(status, word):
@@ -31,11 +32,10 @@ def put(agent, name, value):
 
 
 def forbid_rebuilding(team):
-    """Only their readers can then repair the disk and the KV secret. tests/deployment/rebuild covers the other case."""
-    for kind in 'disk', 'kv':
-        document = json.loads(read(policy(kind)))
-        del document['mutability']['transfer']
-        team.does('ann', 'team', 'add', '--policy', write(policy(kind), json.dumps(document)), kind, *team.quorum())
+    """Only its reader can then repair the disk. tests/deployment/rebuild covers the other case."""
+    document = json.loads(read(policy('disk')))
+    del document['mutability']['transfer']
+    team.does('ann', 'team', 'add', '--policy', write(policy('disk'), json.dumps(document)), 'disk', *team.quorum())
 
 
 def tracking(team):
@@ -62,7 +62,7 @@ def tracking(team):
 def healthy(team):
     status = team.status('cy')
     ok('another administrator sees everything', verdicts(status) == dict.fromkeys(NAMES, 'ok')
-       and (status['may_fail'], status['unaccounted'], status['not_backed_up']) == (1, 0, 5), status)
+       and (status['may_fail'], status['unaccounted'], status['not_backed_up']) == (1, 0, 6), status)
     ok('the drill sees the same', drill(team) == (0, verdicts(status)))
     ok('a name stays text', '{key="a \\"disk\\"\\\\\x1b",status="ok"} 1' in read('metrics')
        and '\x1b' not in team.does('ann', 'status'), read('metrics'))
@@ -73,12 +73,10 @@ def healthy(team):
     ok('somebody outside the team is not told that all is well', done.returncode == 3 and 'no member' in said(done),
        said(done))
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
-    left = [piece['text'] for piece in team.status()['advice']]
-    ok('after the advised backup, only the policies, the upgrade and the old mount are left',
-       len(left) == 3 and 'cannot rebuild' in left[0] and 'lacks protections' in left[1] and
-       'kv migrate' in left[2], left)
+    left = [piece['text'] for piece in team.status()['advice'] if 'former quorum' not in piece['text']]
+    ok("after the advised backup, only the disk's policy is left", len(left) == 1 and 'cannot rebuild' in left[0], left)
     team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
-    ok('until the custodians change', team.status()['not_backed_up'] == 5)
+    ok('until the custodians change', team.status()['not_backed_up'] == 6)
     team.does('ann', 'constellation', 'backup', 'backups')
 
 
@@ -107,7 +105,7 @@ def degraded(team):
     status = team.status()
     ok('a silent vault is the one problem, and its copies may exist', status['may_fail'] == 0
        and [piece['command'] for piece in status['advice'] if 'former quorum' not in piece['text']] ==
-       ['pleiad dev up', '', 'pleiad team upgrade', ''] and advice(status, 'kv migrate')
+       ['pleiad dev up', '']
        and advice(status, 'cannot rebuild') and all(item['spare'] >= 2 for item in status['items']), status)
     constellation.replace(constellation.holders('release')[0])
     status = team.status()
@@ -115,17 +113,7 @@ def degraded(team):
        and 'pleiad_drill_secrets{mount="secret/",status="degraded"} 1' in read('metrics'), status)
     ok('the encryption key needs all three of its members', status['may_fail'] == 0, status)
     done = team.at('ann', 'repair', '--all')
-    ok('a repair names what others must do', done.returncode == 1 and 'left: secret/db' in done.stdout
-       and 'as agent1' in done.stdout and 'luks reshare' in done.stdout, said(done))
-    done = team.at('ann', 'team', 'remove', 'agent1', *team.quorum())
-    ok("a writer's removal warns, and no repair passes over their secret", 'could repair secret/db' in done.stderr
-       and 'same name' in advice(team.status(), 'secret/db')['text']
-       and team.at('agent2', 'repair', '--all').returncode, said(done))
-    team.folders['agent1'] = 'successor'
-    team.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', 'agent1=' + team.join('agent1'),
-              *team.quorum())
-    piece = advice(status, 'secret/db')
-    team.does(piece['as'], *shlex.split(piece['command'])[1:])
+    ok('a repair names what others must do', done.returncode == 1 and 'luks reshare' in done.stdout, said(done))
     team.does('ann', 'key', 'track', '--remove', DISK, '--out', 'disk.key')
     ok('stale copies alone fail the drill', drill(team) == (1, dict.fromkeys(NAMES[:-1], 'ok'))
        and 'pleiad_stale_copies 3' in read('metrics'), read('metrics'))

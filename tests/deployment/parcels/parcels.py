@@ -258,17 +258,18 @@ def outages(team):
         until(lambda: team.at('ben', 'constellation', 'status').returncode == 0)
         time.sleep(1.5)  # Vaults call a witness again a second after it has failed.
 
+    def is_held(done):
+        return done.returncode == 0 and f'{hidden.target[:8]} has not confirmed this, but will get it' in said(done)
+
     await_vaults()
     hosts[hidden.target].kill()
     for change, done in (('narrowing', hidden.narrow()), ('retirement', hidden.retire_version()),
                          ('freeze', hidden.run('freeze'))):
-        ok(f'a {change} fails, and names a vault that it could not search',
-           done.returncode == 3 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+        ok(f'a {change} leaves a hold for a vault that it could not search', is_held(done), said(done))
     ok('the recorded copies are frozen', hidden.ann.state(hidden.source, hidden.handle) == 'frozen')
     for change, done in (('narrowing', honest.narrow()), ('retirement', honest.retire_version()),
                          ('freeze', honest.run('freeze')), ('deletion', honest.by_quorum('delete'))):
-        ok(f'a {change} only warns of a silent vault that no holder has sent a copy',
-           done.returncode == 0 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+        ok(f'so does a {change} if no holder has sent that vault a copy', is_held(done), said(done))
     done = honest.by_quorum('destroy', '--yes')
     ok('a destruction is not reported as complete', done.returncode == 3 and 'pleiad repair' in said(done), said(done))
     hosts[hidden.target].start()

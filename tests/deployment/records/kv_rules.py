@@ -303,7 +303,8 @@ def new_mounts():
     refused('a record in the old format makes its mount read-only', team.put('planted/db', '--policy', policy('kv')),
             '`pleiad kv migrate planted`')
     team.does('ann', 'constellation', 'backup', 'backups')
-    refused('a migration skips it', team.at('agent1', 'kv', 'migrate', 'planted', '--policy', policy('kv')), 'skipped')
+    done = team.at('agent1', 'kv', 'migrate', 'planted', '--policy', policy('kv'))
+    ok('a migration skips it', done.returncode and '1 secret was skipped' in said(done), said(done))
     cy = Agent(team.new_name('run'), '--dir', team.folder('cy'), '--kv', 'secret', '--kv', 'planted',
                '--kv-policy', 'own.json')
     for mount in 'secret', 'planted':

@@ -70,7 +70,8 @@ def vault_refuses():
 
 
 def annex():
-    endpoint, later = everyone()[0]['endpoint'], {**ANNEX, 'later': 1}
+    endpoint = everyone()[0]['endpoint']
+    later = {**ANNEX, 'holds': {}, 'strict': True, 'numbered_holds': True, 'later': 1}
     known, unknown = (http(endpoint, '/v1/team/annexes/' + annex_entry(each)['sha256']) for each in (ANNEX, later))
     ok('a vault serves the annex, and no other', known == ANNEX and unknown['code'] == 'roster-none')
     refused('no command withdraws it', at('ann', 'team', 'remove', '--policy', 'pleiad.annex'), 'reserved')

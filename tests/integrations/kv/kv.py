@@ -177,7 +177,7 @@ def other_members(agent):
        'exact' in admin.names() and admin.value('exact')[0] == 403 and admin.stop())
     pleiad('team', 'add', '--role', 'creator', join('other'))
     other = Store('others', 'other')
-    ok('another creator writes none', 'not approved' in str(other.store('new', 1)) and 'new' not in agent.names(),
+    ok('another creator writes none', other.store('new', 1)[0] == 403 and 'new' not in agent.names(),
        read(other.log))
     ok("nor removes the member's secrets", other.call('DELETE', 'secret/metadata/exact')[0] == 403 and other.stop()
        and 'exact' in agent.names(), read(other.log))

@@ -75,7 +75,9 @@ def plant(team, who, path, metadata, values=b''):
 def plain_settings(team):
     """The mount `deep` is migrating. The settings of `deep/er` are still plain, so an administrator could set them."""
     mounts = '--kv', 'deep/er'
-    plant(team, 'cy', b'deep/er/', b'{"max_versions":1,"delete_version_after":3600}')
+    settings = {'format': 1, 'created': 0, 'updated': 0, 'current': 0, 'oldest': 0, 'max_versions': 1,
+                'delete_after': 3600, 'cas_required': False, 'unversioned': False, 'custom': None, 'versions': []}
+    plant(team, 'cy', b'deep/er/', json.dumps(settings).encode())
     team.refuses("an administrator's settings are not converted", 'skipped', 'agent1', 'kv', 'migrate', 'deep')
     agent = team.store(mounts=mounts)
     written = [agent.http('PUT', '/v1/deep/er/data/db', json.dumps({'data': {'a': n}}))[1] for n in range(2)]

@@ -8,6 +8,8 @@
 
 #include "team_world.h"
 
+#include <stdio.h>
+
 static const char *const earlier_annexes[] = {
     NO_ANNEX,
     "'holds':null,'strict':null,'numbered_holds':null",
@@ -46,9 +48,11 @@ TEST(a_change_of_the_vaults_lets_no_other_change_pass)
 TEST(a_team_with_a_full_list_of_policies_keeps_them_all)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
-    const char *policies = "";
+    char policies[PL_ROSTER_LIST * 128];
+    size_t n = 0;
     for (unsigned i = 0; i < PL_ROSTER_LIST; i++)
-        policies = TEXT("%s%s{'name':'p%u','sha256':'%064x'}", policies, i ? "," : "", i, i);
+        n += (size_t)snprintf(policies + n, sizeof(policies) - n,
+                              "%s{'name':'p%u','sha256':'%064x'}", i ? "," : "", i, i);
     world_start(NULL, SPEC(.annex = NO_ANNEX, .policies = policies));
     const struct pl_roster *next = request_upgrade(&request);
     CHECK_OK(pl_annex_follows(world.now, next, NULL));
