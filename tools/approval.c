@@ -470,9 +470,8 @@ static int show(struct tool *t)
         return list(t, waiting, true);
     if (!tool_is_folder(path))
         return show_file(t, path);
-    const int summarised = t->json ? TOOL_DONE : tool_summarise_folder(t, path);
-    const int listed = list(t, path, false);
-    return summarised == TOOL_DONE ? listed : summarised;
+    const int code = list(t, path, false);
+    return code != TOOL_DONE || t->json ? code : tool_summarise_folder(t, path);
 }
 
 /* ---- export ---- */

@@ -155,13 +155,11 @@ int tool_summarise_folder(struct tool *t, const char *folder)
     struct folder f PL_CLEANUP(folder_free) = {0};
     if (!is_batch(folder))
         return TOOL_DONE;
-    const int code = read_and_show(&f, t, folder, stdout);
-    if (code >= 0)
-        return code;
-    if (f.keys < f.n)
-        tool_approval_show(stdout, f.request[f.keys]);
     (void)putchar('\n');
-    return TOOL_DONE;
+    const int code = read_and_show(&f, t, folder, stdout);
+    if (code < 0 && f.keys < f.n)
+        tool_approval_show(stdout, f.request[f.keys]);
+    return code < 0 ? TOOL_DONE : code;
 }
 
 static pl_err sign_all(struct folder *f, struct tool *t, const char *folder, const char *key_name)
