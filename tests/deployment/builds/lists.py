@@ -67,7 +67,8 @@ def upgrade():
     refused('and creates nothing', app.create(1, 'late'))
     works('version 2 stores another secret', app.store(2, 'later'))
     refused('which version 1 cannot read', app.read(1, 'later'), 'retired')
-    ok('no policy has changed', team.does('ann', 'policy', 'render', '--key', 'shop-signing/release', '--json') == before)
+    ok('no policy has changed',
+       team.does('ann', 'policy', 'render', '--key', 'shop-signing/release', '--json') == before)
     ok('all is well', team.status()['status'] == 'ok', team.status()['advice'])
 
     log = json.loads(team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie', '--json'))

@@ -157,7 +157,8 @@ def profile_names():
     try:
         pleiad('dev', 'up', '--sole-owner', '--witnesses', *home)
         pleiad('key', 'create', '--type', 'ed25519', '--name', 'named', '--replicas', '4', *home)
-        before = json.loads(pleiad('policy', 'render', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
+        before = json.loads(pleiad('policy', 'render', '--key', 'named', '--json',
+                                   *home))[0]['policy']['vault_profiles']
         pleiad('dev', 'up', '--replace', '2', *home)
         pleiad('repair', '--key', 'named', *home)
         after = json.loads(pleiad('policy', 'render', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']

@@ -97,7 +97,8 @@ def warnings():
 
 def readers(key):
     return [(*command, '--key', key) for command in (
-        ('key', 'status'), ('key', 'describe'), ('key', 'access'), ('drill',), ('policy', 'render'), ('profile', 'list'),
+        ('key', 'status'), ('key', 'describe'), ('key', 'access'), ('drill',), ('policy', 'render'),
+        ('profile', 'list'),
         ('audit', 'read'), ('audit', 'read', '--since', '2020-01-01'),
         ('approval', 'request', '--op', 'delete', '--out', team.new_name('request')),
         ('key', 'delete', '--out', team.new_name('requests')))]

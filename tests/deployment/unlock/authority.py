@@ -82,7 +82,8 @@ def leaver(_):
 
 
 def addition(_):
-    refused('another administrator learns where the enrolment key is', at('ben', 'tpm', 'certify', '--self'), 'the first host')
+    refused('another administrator learns where the enrolment key is', at('ben', 'tpm', 'certify', '--self'),
+            'the first host')
     refused('set needs something to do', at('ann', 'constellation', 'set'), 'roots/tpm')
     path = write('.pleiad/roots/tpm/next.pem', 'no certificate')
     refused('a damaged certificate is named', at('ann', 'constellation', 'set'), 'next.pem')

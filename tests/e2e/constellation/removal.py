@@ -121,7 +121,8 @@ def keeps_terms():
 
 
 def keeps_platforms():
-    platforms = [json.loads(pleiad('vault', 'status', v['endpoint'], '--json'))['evidence']['platform'] for v in hosts().values()]
+    platforms = [json.loads(pleiad('vault', 'status', v['endpoint'],
+                                   '--json'))['evidence']['platform'] for v in hosts().values()]
     profile = json.loads(read(HOME + '/vaults.profile'))
     for name, some in ('vaults', platforms[:2]), ('vaults-next', platforms[2:]):
         write(f'{HOME}/{name}.profile', json.dumps({**profile, 'platforms': some}))

@@ -64,7 +64,8 @@ def set_up():
     c.write("limits.json", b'{"limits": {"log_days": 90}}')
     changes("one administrator changes a setting", four, "set", "--with", "limits.json")
     ok("and the roster then accepts only the new configuration", accepted_configurations() == {roster()["config"]})
-    for args, instead in ((["vault-list", "sign"], "pleiad constellation"), (["vault", "list", "--signed"], "team show"),
+    for args, instead in ((["vault-list", "sign"], "pleiad constellation"),
+                          (["vault", "list", "--signed"], "team show"),
                           (["identity", "anchor", "--follow"], "team anchor"), (["identity", "new"], "--out"),
                           (["grant", "issue", "--policy", "limits.json"], "team add --policy")):
         done = c.run(*args)

@@ -89,7 +89,8 @@ def one_reader():
        listed("copy") == everything and done.returncode == 0, done.stderr)
     c.write("copy/vaults", everything[0].encode() + b"@moved:1\n")
     ok("the file `vaults` changes an address, but removes no signed vault",
-       listed("copy") == everything and c.json("vault", "list", "moved", "--dir", "copy")[0]["vault_id"] == everything[0])
+       listed("copy") == everything and c.json("vault", "list", "moved", "--dir",
+                                               "copy")[0]["vault_id"] == everything[0])
     ok("a host selects all its vaults", len(c.json("vault", "list", "127.0.0.1")) == 4)
     refused("and the start of its name selects none", c.run("vault", "list", "127.0.0"), "none of the folder's")
     os.remove(c.path("copy", "vault-list.json"))

@@ -21,7 +21,8 @@ def holders(name):
 
 
 def successors():
-    return {s['from']: s['to'] for s in json.loads(pleiad('vault', 'list', '--signed', '--json'))['statement']['successors']}
+    return {s['from']: s['to'] for s in json.loads(pleiad('vault', 'list', '--signed',
+                                                          '--json'))['statement']['successors']}
 
 
 def replace(lost):

@@ -9,7 +9,7 @@ import uuid
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from harness.e2e_callers import home, main
+from harness.e2e_callers import main
 from commands import must, owner_policy, run, save
 from harness.e2e_scene import ok, path
 

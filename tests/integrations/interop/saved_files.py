@@ -93,7 +93,8 @@ def private_keys():
     del env["PLEIAD_PASSPHRASE_FILE"]
     refused("a public key", owner(openssl("pkey", "-in", "ec.pem", "-pubout")), "owner.pem: ", "it is a public key")
     refused("a bare scalar", owner(der[7:39].hex()), "P-256 or Ed25519")
-    refused("an RSA key", run("identity", "show", "--certificate", "--identity", save("rsa.pem", openssl("genrsa", "1024"))),
+    refused("an RSA key",
+            run("identity", "show", "--certificate", "--identity", save("rsa.pem", openssl("genrsa", "1024"))),
             "pleiad: rsa.pem: ", "it is RSA")
 
 

@@ -188,7 +188,8 @@ def unified():
     phases = [f"11:sha256={sha256(phase).hex()}" for phase in (b"sysinit", b"ready")]
     boot(header, events)
     machine.run("tpm2_pcrextend", *phases).check_returncode()
-    build = json.loads(machine.must("luks", "predict", "--vault", "--root", "root", "--event-log", "events", "--uki", name))
+    build = json.loads(machine.must("luks", "predict", "--vault", "--root", "root", "--event-log", "events", "--uki",
+                                    name))
     boot(header, after)
     machine.run("tpm2_pcrextend", *phases).check_returncode()
     shown = json.loads(machine.must("tee", "show", "--json"))["measurements"]["pcr_digest"]

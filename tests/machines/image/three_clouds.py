@@ -166,7 +166,8 @@ def test():
        re.search(r" - open: \w+ alone can read", said) and
        re.search(r" - weak.*: aws alone can use", said), said)
     ok("a vault shows its provider",
-       json.loads(desk.must("vault", "status", "--json", machines[-1].vault.endpoint))["evidence"]["provider"] == "azure")
+       json.loads(desk.must("vault", "status", "--json",
+                            machines[-1].vault.endpoint))["evidence"]["provider"] == "azure")
     update(clouds[-1])
     third_vault(clouds[0])
 

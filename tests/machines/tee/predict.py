@@ -39,7 +39,8 @@ def predict(image, *options):
 def test():
     for cpu in "EPYC-Genoa", "epyc-genoa-v1", "0xA10F10":
         done = predict(firmware(), *BOOT, "--cpu", cpu)
-        ok(f"the measurement with --cpu {cpu}", json.loads(done.stdout)["measurements"] == {"measurement": [EXPECTED]}, done)
+        ok(f"the measurement with --cpu {cpu}", json.loads(done.stdout)["measurements"] == {"measurement": [EXPECTED]},
+           done)
     genoa = [*BOOT, "--cpu", "EPYC-Genoa"]
     done = predict(firmware(), *genoa, "--features", "0x21")
     ok("other features give another", done.returncode == 0 and EXPECTED not in done.stdout, done)
