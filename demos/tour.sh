@@ -142,7 +142,7 @@ step "An attacker replaces the disk with one whose key is in their own vaults"
     disk=$work/other.img anchor=$work/other-anchor/anchor.json
     mkdir -m 700 "$work/other" "$work/other-anchor"
     cp "$work/.pleiad/instance" "$work/other" # not a secret; their key gets the same name and id
-    pleiad dev up > /dev/null
+    pleiad dev up --sole-owner > /dev/null
     pleiad identity anchor --out "$anchor"
     grant_for "$work/other-grant.json"
     run_app format --grant "$work/other-grant.json" > /dev/null
