@@ -146,7 +146,8 @@ def test():
     f.set_age(8 * 86400)
     f.must("dev", "up")
     ok("a repair forgets the old values once the vaults have destroyed them",
-       bool(before) != NEW and until(lambda: f.must("repair", "--all") and not value_records()), before, value_records())
+       bool(before) != NEW and until(lambda: f.must("repair", "--all") and not value_records()),
+       before, value_records())
 
 
 if "--write" in sys.argv:
