@@ -57,6 +57,7 @@ def damaged(team):
 
 def invented(team):
     """A creator's records cannot stop the inventory."""
+    team.does('ann', 'team', 'remove', 'pleiad.agents', *team.quorum())  # whose members count as one maker
     folder = team.folder('agent2')
     overwrite('junk', b'junk', folder)
     ok("a junk record's maker is named", any("agent2's" in piece['text'] for piece in team.status()['advice']))

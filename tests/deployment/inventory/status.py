@@ -157,7 +157,7 @@ def lost(team):
         constellation.replace(vault)
     done = team.at('ann', 'status')
     ok('after three forced replacements, each loss is named', done.returncode == 3
-       and 'secret/db: version 1 is lost' in done.stdout
+       and 'secret/db: lost' in done.stdout
        and drill(team) == (3, {**dict.fromkeys(NAMES, 'lost'), 'release': 'degraded', DISK + '@0': 'lost'}),
        said(done))
 

@@ -46,9 +46,8 @@ TEST(no_program_signs_for_listed_copies_without_asking_the_vaults)
 TEST(a_request_replaces_exactly_the_roster_in_force)
 {
     struct pl_approval *request;
-    world_start(NULL, SPEC(.annex = "'strict':true"));
-    CHECK_ERR(try_request(&request, SPEC(0), NULL), ROSTER_ANNEX);
     world_start(NULL, SPEC(0));
+    CHECK_ERR(try_request(&request, SPEC(.annex = "'strict':null"), NULL), ROSTER_ANNEX);
     CHECK_ERR(try_request(&request, SPEC(.fields = "'serial':7"), NULL), ROSTER_FORK);
     CHECK_ERR(try_request(&request, SPEC(.fields = "'basis':'" TEAM_ID "'"), NULL), ROSTER_FORK);
     CHECK_ERR(try_request(&request, SPEC("cy=", .fields = "'new_basis':false"), NULL), ROSTER_FORM);
