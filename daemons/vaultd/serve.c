@@ -576,7 +576,7 @@ pl_err serve_reissue(const struct routed *q, struct parked *p)
 
 static pl_err reply_now(const struct routed *q, route_handler *serve)
 {
-    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     const pl_err e = serve(q, &p);
     if (e == PL_OK)
         send_body(q->w, pl_conn_id_of(q->c), q->stream, p.status, false, pl_wr_span(&p.body));

@@ -266,9 +266,10 @@ TEST(a_reader_is_told_what_the_archive_lacks)
 
 TEST(a_file_without_its_last_line_does_not_verify)
 {
-    struct stat file;
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
     archive_three_days();
-    CHECK(stat(file_from(2), &file) == 0 && truncate(file_from(2), file.st_size - 3) == 0);
+    CHECK_OK(pl_file_read(&file, file_from(2), 4096));
+    CHECK(truncate(file_from(2), (uint8_t *)memchr(file.p, '\n', file.n) + 1 - file.p) == 0);
     CHECK(reports_since(0, "AUDIT_TILE "));
     CHECK_ERR(archive_up_to(4, 4), AUDIT_TILE);
 }
