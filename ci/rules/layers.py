@@ -73,7 +73,8 @@ def resolve(file, name):
 
 
 # A folder with more than one contract.
-PUBLIC_TOO = {'core/api/route.def', 'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h',
+PUBLIC_TOO = {'core/api/protocol.h', 'core/api/route.def',
+              'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h',
               'core/attest/issued.h', 'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ratls.h',
               'core/attest/runtime.h', 'core/attest/session.h', 'core/attest/session_state.h', 'core/attest/snp/snp.h',
               'core/attest/tpm/authority.h', 'core/attest/tpm/eventlog.h', 'core/attest/tpm/personal.h',

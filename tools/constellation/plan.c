@@ -233,8 +233,11 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     const struct member *next = successor ? record_find(&c->r, successor) : NULL;
     if (successor && (!next || next == m))
         return refuse(c, successor, "a successor must be another vault of this constellation");
+    const pl_err health = m->unseen ? m->unseen : member_await(c, m);
+    if (pl_err_code(health) == PL_E_VAULT_RELEASE) /* it still runs, and could not be retired */
+        return tool_fail(c->t, m->endpoint, health);
     m->leaves = true;
-    m->retires = !m->unseen && member_await(c, m) == PL_OK;
+    m->retires = health == PL_OK;
     snprintf(m->successor, sizeof(m->successor), "%s", next ? next->id : "");
     c->pending = true;
     return -1;

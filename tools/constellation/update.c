@@ -378,6 +378,9 @@ static int begin(struct update *u, struct tool *t)
         u->named[m - c->r.member] = true;
     }
     look_at_all(u);
+    for (size_t i = 0; i < c->r.members; i++)
+        if (pl_err_code(u->sight[i].health.error) == PL_E_VAULT_RELEASE)
+            return tool_fail(t, c->r.member[i].endpoint, u->sight[i].health.error);
     if (u->serving == c->r.members && !tool_nth(t, "build", 0) && !tool_nth(t, "measurement", 0) &&
         !tool_flag(t, "reboot") && !tool_flag(t, "close") && !tool_flag(t, "unverified"))
         return tool_usage(t, "name the new build with --build or --measurement, or give --reboot");

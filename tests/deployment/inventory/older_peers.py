@@ -50,22 +50,24 @@ def names_the_way(done):
 def older_vaults(team, listed):
     team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'whole')
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'shared')
-    team.does('ann', 'kv', 'put', 'secret/one', input='value')
+    team.does('ann', 'key', 'split', '--name', 'secret', input='value')
     write('message', 'text')
     restart_as_older(team, listed[:1])
     for key in 'whole', 'shared':
         works(f'the other vaults serve the key {key}', team.at('ann', 'sign', '--key', key, 'message'))
     done = team.at('ann', 'status')
     ok('the status names the older vault', names_the_way(done) and listed[0]['endpoint'] in said(done), said(done))
+    for command in ('remove', listed[0]['endpoint'], '--force', '--yes'), ('update', '--run', 'false', '--reboot'):
+        done = team.at('ann', 'constellation', *command, *team.quorum())
+        ok(f'`constellation {command[0]}` does not take it for a dead one', names_the_way(done), said(done))
 
     restart_as_older(team, listed)
     for command in (('status',), ('vault', 'status', listed[0]['endpoint']), ('sign', '--key', 'whole', 'message'),
-                    ('sign', '--key', 'shared', 'message'), ('kv', 'get', 'secret/one'),
+                    ('sign', '--key', 'shared', 'message'), ('key', 'recover', '--key', 'secret'),
                     ('key', 'create', '--type', 'p256', '--name', 'new'), ('key', 'freeze', '--key', 'whole'),
-                    ('key', 'split', '--name', 'split', 'message'), ('repair', '--all'), ('audit', 'read', '--all'),
-                    ('constellation', 'backup', 'backups'), ('constellation', 'update', '--run', 'false', '--reboot'),
-                    ('team', 'remove', 'cy')):
-        done = team.at('ann', *command)
+                    ('key', 'split', '--name', 'split'), ('repair', '--all'), ('audit', 'read', '--all'),
+                    ('constellation', 'backup', 'backups'), ('team', 'remove', 'cy')):
+        done = team.at('ann', *command, input='text')
         ok(f'`{" ".join(command[:2])}` names the way forward', names_the_way(done), said(done))
 
 
