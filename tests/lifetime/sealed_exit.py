@@ -6,7 +6,6 @@
 
 The arguments are build folders, and the first one founds the team. released.sh runs both.
 """
-import json
 import os
 import sys
 
@@ -33,10 +32,6 @@ class Team(Operator):
 
     def program_of(self, who, *args):
         return self.installed + '/tools/pleiad'
-
-    def vaults(self):
-        listed = json.loads(self.does('ann', 'team', 'show', '--json'))['vaults']
-        return {vault['endpoint']: vault['vault_id'] for vault in listed}
 
     def vault_build(self, folder):
         program = folder + '/daemons/vaultd/pleiad-vaultd-sim'
