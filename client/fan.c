@@ -1,5 +1,6 @@
 /* Many vaults in one loop, and a quote for each. */
 #include "api/api.h"
+#include "api/protocol.h"
 #include "client/hsm/pool.h"
 #include "client/vault_list/team.h"
 
@@ -102,6 +103,7 @@ static pl_err send_session(struct pl_vc *vc, struct pl_span body)
     const struct pl_request r = {.method = PL_LIT("POST"),
                                  .path = PL_LIT("/v1/session"),
                                  .content_type = PL_LIT("application/json"),
+                                 .protocol = PL_LIT(PL_PROTOCOL),
                                  .body = body};
     vc->state = PL_VC_BINDING;
     vc->moved_ms = pl_now_ms();

@@ -301,6 +301,7 @@ static pl_err send(struct pl_vc *vc)
         .on_behalf_of = vc->fan->anchor && *pl_on_behalf_of() ? pl_span_str(pl_on_behalf_of())
                                                               : (struct pl_span){0},
         .item = *vc->item ? pl_span_str(vc->item) : (struct pl_span){0},
+        .protocol = PL_LIT(PL_PROTOCOL),
         .body = pl_wr_span(&vc->body),
     };
     return pl_link_request(vc->link, &stream, &r, left_ms(vc));

@@ -2,16 +2,11 @@
 #include "client/holds/holds.h"
 #include "client/vault_list/team.h"
 
-#define ADVICE                                                                                     \
-    "the team lacks the protections of this release, so it only serves, freezes, backs up and "    \
-    "restores its keys; have an administrator run `pleiad team upgrade`"
-
-static pl_err refuse(void) { return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), ADVICE); }
-
 /* Numbered holds were the last protection, and every upgrade that adds them adds the others. */
 pl_err pl_roster_require_upgraded(const struct pl_roster *roster)
 {
-    return pl_roster_numbers_holds(roster) ? PL_OK : refuse();
+    PL_REQUIRE(pl_roster_numbers_holds(roster), TEAM_UPGRADE);
+    return PL_OK;
 }
 
 static bool is_behind(struct pl_app *app, const struct pl_anchor *anchor)
@@ -36,10 +31,8 @@ static bool is_behind(struct pl_app *app, const struct pl_anchor *anchor)
 
 pl_err pl_anchor_require_upgraded(struct pl_app *app, const struct pl_anchor *anchor)
 {
-    if (!is_behind(app, anchor))
-        return PL_OK;
-    pl_app_say(app, ADVICE, "");
-    return refuse();
+    PL_REQUIRE(!is_behind(app, anchor), TEAM_UPGRADE);
+    return PL_OK;
 }
 
 static bool is_hsm_behind(struct pl_hsm *hsm)
@@ -57,5 +50,6 @@ pl_err pl_hsm_require_upgraded(struct pl_hsm *hsm)
     if (!is_hsm_behind(hsm))
         return PL_OK;
     pl_hsm_refresh_urgently(hsm);
-    return is_hsm_behind(hsm) ? refuse() : PL_OK;
+    PL_REQUIRE(!is_hsm_behind(hsm), TEAM_UPGRADE);
+    return PL_OK;
 }

@@ -9,7 +9,7 @@
 #include "client/hsm/hsm.h"
 #include "policy/team/roster.h"
 
-/* TEAM_CHANGE, with the advice to upgrade. The roster must have the annex that it names. */
+/* TEAM_UPGRADE. The roster must have the annex that it names. */
 PL_CHECKED pl_err pl_roster_require_upgraded(const struct pl_roster *roster);
 /* The same for the team of an anchor. It passes any other anchor, and NULL. It also passes if
  * neither the folder nor a vault has the annex, and leaves it to the change to report the outage.

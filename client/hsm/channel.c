@@ -1,6 +1,7 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
+#include "api/protocol.h"
 #include "api/api.h"
 #include "client/hsm/failover.h"
 #include "client/hsm/pool.h"
@@ -410,6 +411,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
                              : (struct pl_span){0},
         .on_behalf_of = header_of(x->on_behalf_of),
         .item = x->whole_item ? PL_LIT(PL_ITEM_WHOLE) : (struct pl_span){0},
+        .protocol = PL_LIT(PL_PROTOCOL),
         .body = x->body,
     };
     PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,

@@ -34,7 +34,7 @@ struct pl_roster_draft {
 
 /* Makes team->draft from the present roster, unless there is one. */
 PL_CHECKED pl_err pl_draft_open(struct pl_team *team);
-/* The same for a change that only an upgraded team makes (client/earlier/gate.h). TEAM_CHANGE. */
+/* The same for a change that only an upgraded team makes (client/earlier/gate.h). TEAM_UPGRADE. */
 PL_CHECKED pl_err pl_draft_begin(struct pl_team *team);
 /* A copy with a NUL that is not counted, which lasts as long as the draft. An error shows in
  * d->kept. */

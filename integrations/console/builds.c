@@ -132,7 +132,7 @@ struct reply build_list(const struct call *call)
 {
     struct lists l PL_CLEANUP(lists_close) = {0};
     pl_err e = lists_open(&l, call->console, PL_BUILDS_AND_PROPOSALS);
-    if (!call->console->roster || pl_err_code(e) == PL_E_TEAM_CHANGE)
+    if (!call->console->roster || pl_err_code(e) == PL_E_TEAM_UPGRADE)
         return reply_ok(json_pack("{s[]}", "builds"));
     json_auto_t *error = e == PL_OK ? NULL : json_string(pl_error_message(e, pl_hsm_detail()));
     if (e != PL_OK && l.handle) {

@@ -156,7 +156,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
     put_optional(&l, "if-none-match", r->if_none_match, false);
     put_optional(&l, "pleiad-on-behalf-of", r->on_behalf_of, true);
     put_optional(&l, "pleiad-item", r->item, true);
-    put(&l, "pleiad-features", PL_LIT(PL_PROTOCOL), false);
+    put_optional(&l, "pleiad-features", r->protocol, false);
     if (r->body.n)
         put(&l, "content-length", pl_span_str(length), false);
     PL_TRY(set_body(h, s, r->body));

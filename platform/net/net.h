@@ -38,9 +38,8 @@ struct pl_request {
     struct pl_span content_type, authorization, idempotency_key; /* .p NULL: absent */
     struct pl_span if_match, if_none_match;                      /* the same */
     struct pl_span on_behalf_of, item;                           /* the same */
-    /* As a server has received them. A link always sends PL_PROTOCOL, and never a user-agent. */
     struct pl_span protocol; /* pleiad-features; see api/protocol.h */
-    bool has_user_agent;
+    bool has_user_agent; /* as a server has received it; a link sends none */
     struct pl_span body;
 };
 

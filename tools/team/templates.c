@@ -62,7 +62,7 @@ static pl_err read_builds(struct tool_templates *all, const struct tool *t)
         return PL_OK;
     pl_builds_free(all->builds);
     all->builds = NULL;
-    return pl_err_code(e) == PL_E_TEAM_CHANGE ? PL_OK : e;
+    return pl_err_code(e) == PL_E_TEAM_UPGRADE ? PL_OK : e;
 }
 
 static pl_err readmit_profile(struct tool_templates *all, struct pl_admin *admin,

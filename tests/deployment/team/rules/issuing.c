@@ -105,7 +105,7 @@ TEST(an_administrator_suspends_all_credentials_of_an_ordinary_member)
                   TEAM_ROLE);
     }
     CHECK_ERR(pl_hsm_suspend(session_of('1', SPEC(.annex = "'numbered_holds':null")), "dev"),
-              TEAM_CHANGE);
+              TEAM_UPGRADE);
     MUST(pl_hsm_suspend(session_of('1', SPEC(.people = "dev=u4QR")), "dev"));
     CHECK_OK(pl_hold_check(world.hold[0], world.now));
     CHECK(world.hold[0]->m.credentials.n == 3 &&

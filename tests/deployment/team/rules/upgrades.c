@@ -31,7 +31,7 @@ TEST(one_roster_gives_any_earlier_team_the_annex_of_a_new_one)
         struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
         world_start(NULL, SPEC(.annex = *annex));
         CHECK_ERR(pl_team_change(&world.team, &(struct pl_team_change){.replicas = 2}),
-                  TEAM_CHANGE);
+                  TEAM_UPGRADE);
         const struct pl_roster *next = request_upgrade(&request);
         CHECK_NAMED(*annex, pl_span_is(next->annex, PL_ANNEX_FIRST));
         CHECK_OK(pl_annex_follows(world.now, next, NULL));
@@ -42,7 +42,7 @@ TEST(a_change_of_the_vaults_lets_no_other_change_pass)
 {
     world_start(NULL, SPEC(.annex = NO_ANNEX));
     CHECK_OK(pl_team_change(&world.team, &(struct pl_team_change){.new_basis = true}));
-    CHECK_ERR(pl_team_change(&world.team, &(struct pl_team_change){.replicas = 2}), TEAM_CHANGE);
+    CHECK_ERR(pl_team_change(&world.team, &(struct pl_team_change){.replicas = 2}), TEAM_UPGRADE);
 }
 
 TEST(a_team_with_a_full_list_of_policies_keeps_them_all)
@@ -69,7 +69,7 @@ TEST(an_overtaken_upgrade_is_drafted_again_but_no_other_request_is)
         (void)request_upgrade(&upgrade);
         struct pl_approval *other = request_for(SPEC(.people = "fay=u7", .annex = *annex));
         world_adopt(SPEC(.people = "eve=u5", .annex = *annex));
-        CHECK_ERR(pl_team_redraft(&again, &world.team, &other, 1), TEAM_CHANGE);
+        CHECK_ERR(pl_team_redraft(&again, &world.team, &other, 1), TEAM_UPGRADE);
         MUST(pl_team_redraft(&again, &world.team, &upgrade, 1));
         CHECK_NAMED(*annex, again && again->content->roster.next->numbered_holds);
     }
