@@ -1,4 +1,5 @@
 #include "bench/load.h"
+#include "api/protocol.h"
 #include "api/api.h"
 
 #include <arpa/inet.h>
@@ -32,6 +33,7 @@ void caller_ask(struct caller *c, const char *path, struct pl_span body)
     const struct pl_request r = {.method = PL_LIT("POST"),
                                  .path = pl_span_str(path),
                                  .content_type = PL_LIT("application/json"),
+                                 .protocol = PL_LIT(PL_PROTOCOL),
                                  .body = body};
     c->asked_ns = (uint64_t)pl_clock_mono_ns();
     MUST(pl_h2_request(c->wire.h2, &stream, &r, now_ms() + 20000));
