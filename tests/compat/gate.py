@@ -77,6 +77,7 @@ kv get secret/app/db AGENT
 kv get secret
 APP luks open --test --anchor anchor.json disk.img
 constellation resume
+key freeze --key cipher --out freeze-request
 key freeze --key cipher
 """
 REFUSED_WITH_CUSTODIANS = "team custodians --quorum 3 home/custodians.asc QUORUM"

@@ -6,7 +6,8 @@ import re
 import subprocess
 
 from harness.constellation import vaults
-from harness.reference import HOME, WithVaults, end, ok, play, said, works, write
+from harness.reference import HOME, Host, WithVaults, end, ok, play, said, works, write
+from harness.vault_host import start_machine
 
 HEADER_OF_0_5_0 = ('causes, health, shown, frozen-terms, dealer-policy, key-changes, holds, secret-log, known-value, '
                    'supplements, early-cards, threshold-p256, chained-receipts')
@@ -71,11 +72,22 @@ def older_vaults(team, listed):
         ok(f'`{" ".join(command[:2])}` names the way forward', names_the_way(done), said(done))
 
 
+def waiting_vault(team, vault):
+    """An older vault starts alone, and so waits for its witnesses."""
+    team.stop_for_hosts()
+    start_machine(0)
+    host = Host(vault['number'], vault['endpoint'], os.path.abspath('bin/pleiad-vaultd-sim'))
+    done = team.at('ann', 'vault', 'status', host.endpoint)
+    ok('a vault that awaits its witnesses is named as older too',
+       host.events('waiting-for-witnesses') and names_the_way(done), said(done))
+
+
 def test():
     team = WithVaults(os.environ['OLDER_VAULTD'])
     listed = list(vaults().values())
     older_clients(listed[0]['endpoint'])
     older_vaults(team, listed)
+    waiting_vault(team, listed[0])
 
 
 play(test, end)

@@ -67,6 +67,6 @@ foreach name : ['client_rights', 'delays']
 endforeach
 # These files include sources that the doubles of agent_decisions replace.
 test('agent_upkeep', executable('test_agent_upkeep', 'upkeep/listing.c', 'upkeep/migration.c', 'upkeep/reloads.c',
-  'upkeep/rotation.c', 'upkeep/waiting.c', 'upkeep/early_uses.c', 'upkeep/freshness.c',
+  'upkeep/rotation.c', 'upkeep/waiting.c', 'upkeep/early_uses.c', 'upkeep/freshness.c', 'upkeep/pruning.c',
   c_args: test_args + ['-Wno-unused', '-Wno-unused-parameter'], include_directories: test_inc,
   link_with: [lib_test] + core_libs, dependencies: agent_dep), protocol: 'tap')
