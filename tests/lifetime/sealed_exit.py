@@ -71,7 +71,8 @@ def customer(_, new):
     team.does('ann', 'constellation', 'update', '--build', profile, *team.quorum())
     works('the customer accepts the new build', bank.at('vault-list', 'accept', '--build', profile))
     for place in range(len(team.hosts)):
-        team.move_host(place, build, profile)
+        team.new_host(place, build=build)
+        works('the operator replaces a host', team.add_host(place))
         team.does('maintainer', 'repair', '--all')
         works(f'with {place + 1} new hosts, the unchanged machine opens its disk', bank.open('app', 'data'))
     team.check_keys('without any released vault')
