@@ -9,6 +9,7 @@ The secret was removed after the backup. The archive of 0.4.0 is from commit 970
 """
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import time
@@ -40,9 +41,28 @@ def write(c):
                     "--exclude=gnupg-*", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
 
 
+def alter_receipts():
+    """In the first format, each line has an entry with its own receipt."""
+    file = max(pathlib.Path(f.path("archive")).glob("*/*.jsonl"), key=lambda file: file.stat().st_size)
+    lines = file.read_text().splitlines(keepends=True)
+    entry = json.loads(lines[2])
+    signature = entry["receipt"].split("\n\n")[2].split()[2]
+    forged = signature[:20] + ("B" if signature[20] == "A" else "A") + signature[21:]
+    for what, fields in (("another salt", {"salt": "A" * 43}), ("another caller", {"principals": "clients/eve"}),
+                         ("no receipt", {"receipt": None}),
+                         ("a forged signature", {"receipt": entry["receipt"].replace(signature, forged)})):
+        altered = {name: value for name, value in {**entry, **fields}.items() if value is not None}
+        file.write_text("".join([*lines[:2], json.dumps(altered) + "\n", *lines[3:]]))
+        done = f.run("audit", "read", "--all", "--archive", "archive")
+        ok(f"an entry with {what} is named", done.returncode != 0 and b"line 3" in done.stderr, done)
+    file.write_text("".join(lines))
+
+
 def test():
     done = f.run("audit", "read", "--key", "ca", "--archive", "archive")
     ok("the archive verifies without a vault", b"created" in done.stdout and b"AUDIT_TILE" not in done.stderr, done)
+    if sys.argv[1] == "0.4.0":
+        alter_receipts()
     f.must("dev", "up")
     f.must("team", "upgrade")
     f.must("team", "add", "keeper.reply")
