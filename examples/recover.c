@@ -7,17 +7,18 @@
 #include <pleiad/sdk.h>
 
 #include <stdio.h>
+#include <stdlib.h>
 
-/* An empty descriptor is refused with the library's error. */
 static struct pl_bytes read_descriptor(const char *path)
 {
     static char text[256 * 1024];
     FILE *f = fopen(path, "rb");
     const size_t n = f ? fread(text, 1, sizeof(text), f) : 0;
-    if (f)
-        (void)fclose(f);
-    else
-        perror(path);
+    if (n == 0) { /* without a descriptor, the library would look the name up */
+        (void)fprintf(stderr, "recover: %s is empty or cannot be read\n", path);
+        exit(1);
+    }
+    (void)fclose(f);
     return (struct pl_bytes){text, n};
 }
 

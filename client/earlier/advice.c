@@ -9,7 +9,7 @@
 void pl_health_advise_upgrade(struct pl_health *h, const struct pl_roster *roster)
 {
     const struct pl_roster *with_holds = h->holds.roster;
-    struct pl_problem p = {.status = PL_HEALTH_OK, .command = "pleiad team upgrade"};
+    struct pl_problem p = {.status = PL_HEALTH_DEGRADED, .command = "pleiad team upgrade"};
     const char *consequence = NULL;
     if (!pl_roster_has_annex(roster))
         consequence = "one administrator, or a former quorum, can get around this team's quorum";

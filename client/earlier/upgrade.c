@@ -50,6 +50,10 @@ pl_err pl_draft_require_upgraded(struct pl_team *team)
 
 pl_err pl_draft_upgrade_if_due(struct pl_team *team, const struct pl_rivals *rivals)
 {
+    /* An upgrade cannot be undone, and such a vault could not follow it. */
+    const bool upgrades = pl_json_member(pl_team_draft_annex(team), PL_ANNEX_NUMBERED).n &&
+                          !pl_roster_numbers_holds(pl_anchor_roster(team->anchor));
+    PL_REQUIRE(!(upgrades && rivals->has_older_vault), VAULT_RELEASE);
     const bool gets_vaults = has_stored_nothing(team) && team->draft->m.vaults.n;
     if (pl_team_draft_annex(team).n || !(gets_vaults || rivals->has_annex))
         return PL_OK;

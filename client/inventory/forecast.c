@@ -241,8 +241,6 @@ void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e)
         read_rebuilds(h, e, &p);
     if (recalled.kind && f->action != PL_DO_FREEZE)
         *f = (struct pl_forecast){.action = recalled.kind, .rests = f->rests};
-    if (!f->action && pl_plan_has_gap(&p) && !pl_plan_is_stopped(&p))
-        f->action = PL_DO_RESHARE;
     const enum pl_item_verdict verdict = e->key.verdict;
     e->key.repairable = (f->action || has_stale_record(e, &p)) && verdict != PL_VERDICT_LOST &&
                         verdict != PL_VERDICT_SUSPENDED && verdict != PL_VERDICT_OK;

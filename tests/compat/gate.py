@@ -171,8 +171,7 @@ def test():
     ok("those have changed nothing", state() == before and not os.path.exists(f.path("request")), before, state())
     for line in lines(ALLOWED, ALLOWED_WITH_CUSTODIANS):
         done = run(line)
-        is_degraded = line == "status" and stored.has_old_mount
-        ok("allowed: " + line, done.returncode == is_degraded, done)
+        ok("allowed: " + line, done.returncode == (line == "status"), done)  # such a team is degraded
     ok("the freeze has stopped its key", f.run("wrap", "--key", "cipher", stdin=b"text").returncode == 1)
     lose_vaults()
 

@@ -234,7 +234,8 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     if (successor && (!next || next == m))
         return refuse(c, successor, "a successor must be another vault of this constellation");
     const pl_err health = m->unseen ? m->unseen : member_await(c, m);
-    if (pl_err_code(health) == PL_E_VAULT_RELEASE) /* it still runs, and could not be retired */
+    /* Such a vault still runs, and cannot be retired. A faulty one must not prevent its removal. */
+    if (pl_err_code(health) == PL_E_VAULT_RELEASE && !c->order.force)
         return tool_fail(c->t, m->endpoint, health);
     m->leaves = true;
     m->retires = health == PL_OK;

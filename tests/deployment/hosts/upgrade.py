@@ -41,7 +41,8 @@ ARCHIVE = 'keeper/var/lib/pleiad-backup/archive'
 
 
 def version_of(tree):
-    return re.search(r'\((.*?)\)', read(tree + '/debian/changelog'))[1]
+    """Until the next release, this tree has the number of the last one."""
+    return re.search(r'\((.*?)\)', read(tree + '/debian/changelog'))[1] + '+1' * (tree == ROOT)
 
 
 def make_debs(folder, tree, files=()):

@@ -58,7 +58,7 @@ def older_vaults(team, listed):
         works(f'the other vaults serve the key {key}', team.at('ann', 'sign', '--key', key, 'message'))
     done = team.at('ann', 'status')
     ok('the status names the older vault', names_the_way(done) and listed[0]['endpoint'] in said(done), said(done))
-    for command in ('remove', listed[0]['endpoint'], '--force', '--yes'), ('update', '--run', 'false', '--reboot'):
+    for command in ('remove', listed[0]['endpoint'], '--yes'), ('update', '--run', 'false', '--reboot'):
         done = team.at('ann', 'constellation', *command, *team.quorum())
         ok(f'`constellation {command[0]}` does not take it for a dead one', names_the_way(done), said(done))
 

@@ -38,6 +38,19 @@ TEST(one_roster_gives_any_earlier_team_the_annex_of_a_new_one)
     }
 }
 
+TEST(a_vault_that_is_too_old_stops_an_upgrade_but_a_silent_one_does_not)
+{
+    for (unsigned is_older = 0; is_older < 2; is_older++) {
+        struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+        world_start(NULL, SPEC(.annex = NO_ANNEX));
+        world.vaults.silent = 1;
+        world.vaults.refusal = is_older ? PL_FAIL(VAULT_RELEASE) : NULL;
+        MUST(pl_team_upgrade(&world.team));
+        CHECK(pl_err_code(pl_team_request(&world.team, NULL, &request)) ==
+              (is_older ? PL_E_VAULT_RELEASE : PL_E_OK));
+    }
+}
+
 TEST(a_change_of_the_vaults_lets_no_other_change_pass)
 {
     world_start(NULL, SPEC(.annex = NO_ANNEX));
