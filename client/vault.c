@@ -405,7 +405,7 @@ static void on_binding(struct pl_vc *vc, const struct pl_response *r, bool good)
     pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
     const bool is_early = pl_err_code(e) == PL_E_WITNESSES_AWAITED; /* it can be asked again */
     /* Only these two outcomes lead to a request. A locked vault names no protocol at all. */
-    if ((good || is_early) && !pl_protocol_is_current(r->protocol))
+    if ((e == PL_OK || is_early) && !pl_protocol_is_current(r->protocol))
         pl_vc_fail(vc, PL_FAIL(VAULT_RELEASE));
     else if (e == PL_OK || (vc->fan->inspects && is_early))
         pl_vc_ready(vc);

@@ -30,6 +30,8 @@ struct pl_told told_compatibly(struct pl_told told)
         told.detail = told.detail && *told.detail ? told.detail : pl_code_text(told.code);
         told.code = PL_E_DENIED;
     }
+    if (told.code == PL_E_CLIENT_RELEASE) /* such a client lacks the code, and prints the detail */
+        told.detail = pl_code_text(told.code);
     if (told.code != PL_E_GENERATION_AWAITED && told.code != PL_E_GENERATION_STALE)
         return told;
     const bool stale = told.code == PL_E_GENERATION_STALE;

@@ -23,7 +23,7 @@ ok "openssl agrees on the hash" test "$owner" = \
     "$(openssl pkey -in "$PLEIAD_HOME/owner.pem" -pubout -outform DER | sha256sum | cut -d' ' -f1)"
 ok "an anchor needs profiles of vaults" run 1 "$PLEIAD" identity anchor
 profile unpinned
-ok "a profile that pins no configuration is printed all the same" run 0 "$PLEIAD" identity anchor --profile unpinned
+ok "a profile that pins no configuration is refused" run 1 "$PLEIAD" identity anchor --profile unpinned
 
 ok "a constellation for this owner" run 0 "$PLEIAD" dev up --sole-owner --vaults 2
 ok "which keeps the key" cmp -s kept "$PLEIAD_HOME/owner.pem"

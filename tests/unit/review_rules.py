@@ -80,7 +80,7 @@ for text, right, wrong in [
         ('| in `core/policy`: `facts.c` | `@` |', 'pl_name', 'change.c'),
         ('Read `@`.', 'table.h', 'turn.c'),
         ('Read `unit/@`.', 'rules', 'rule'),
-        ('Include `pleiad/@`.', 'key.h', 'turn.h'),
+        ('Include `pleiad/@`.', 'sdk.h', 'turn.h'),
         ('[`op.def`](../core/@/op.def)', 'key', 'api'),
         ('| `core/policy` | Its folders are team/ and @/. |', 'holds', 'member'),
         ('.Pa examples/@', 'sign.c', 'none.c')]:

@@ -23,7 +23,8 @@ void *__wrap_pl_conn_user(const struct pl_conn *c)  // NOLINT(bugprone-reserved-
 
 static struct route find(bool locked, const char *method, const char *path)
 {
-    request = (struct pl_request){.method = pl_span_str(method), .path = pl_span_str(path)};
+    request = (struct pl_request){
+        .method = pl_span_str(method), .path = pl_span_str(path), .has_user_agent = true};
     q = (struct routed){
         .w = locked ? NULL : &worker, .locked = locked ? (void *)&vd : NULL, .r = &request};
     return route_find(&q);

@@ -449,7 +449,7 @@ TEST(the_list_that_an_approver_reads_is_that_of_the_batch)
 {
     const struct pl_api_use items[] = {{.has_data = true, .data = PL_LIT("a")},
                                        {.has_data = true, .data = PL_LIT("b")}};
-    enum { HONEST, OF_OLDER_CLIENT, FALSE_LIST };
+    enum { HONEST, WITHOUT_LIST, FALSE_LIST };
     start_with_manager();
     const char *key = new_key("ed25519", "");
     for (int kind = HONEST; kind <= FALSE_LIST; kind++) {
@@ -462,7 +462,7 @@ TEST(the_list_that_an_approver_reads_is_that_of_the_batch)
             CHECK_OK(pl_batch_list_add(w.c, &list, line));
         }
         CHECK_OK(pl_batch_summarize(&act.params, &list));
-        if (kind == OF_OLDER_CLIENT) {
+        if (kind == WITHOUT_LIST) {
             char hex[65];
             pl_hex(hex, PL_ARR(act.params.document_sha256));
             CHECK(snprintf(act.params.summary, sizeof(act.params.summary),
@@ -473,7 +473,7 @@ TEST(the_list_that_an_approver_reads_is_that_of_the_batch)
             post_as(&app, key, "/batch/sign",
                     TEXT("{\"items\":[{\"data\":\"YQ\"},{\"data\":\"Yg\"}],\"statements\":[%s]}",
                          approval));
-        CHECK(pl_err_code(e) == (kind == FALSE_LIST ? PL_E_STATEMENT_DISPLAY : PL_E_OK));
+        CHECK(pl_err_code(e) == (kind == HONEST ? PL_E_OK : PL_E_STATEMENT_DISPLAY));
     }
     world_close(&w);
 }

@@ -87,7 +87,7 @@ TEST(a_limit_is_named_from_four_fifths_on)
     WARNS_AT_FOUR_FIFTHS(client.roster.m.groups.n, PL_ROSTER_LIST, "groups");
     WARNS_AT_FOUR_FIFTHS(client.roster.m.passkeys.n, PL_ROSTER_LIST, "passkeys");
     WARNS_AT_FOUR_FIFTHS(client.roster.m.vault_profiles.n, PL_ROSTER_BUILDS, "accepted builds");
-    WARNS_AT_FOUR_FIFTHS(client.roster.approved.n, PL_ROSTER_LIST - 1, "approved policies");
+    WARNS_AT_FOUR_FIFTHS(client.roster.approved.n, PL_LIMIT_APPROVED_POLICIES, "approved policies");
     WARNS_AT_FOUR_FIFTHS(report->summary.administrators, PL_ROSTER_ADMINS, "administrators");
     WARNS_AT_FOUR_FIFTHS(report->records.plain, PL_LIMIT_RECORDS / 4 * 3, "records of keys");
     WARNS_AT_FOUR_FIFTHS(report->records.secrets_percent, 100, "KV secrets");

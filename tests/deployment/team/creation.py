@@ -232,7 +232,7 @@ COMMANDS = ('key create', 'key import', 'key split', 'key allow', 'import prepar
 EFFECTIVE = """type name policy exportable replicas threshold grant descriptor kek context anchor insecure-anchor
     identity token deadline dir format from-pkcs11 module pin-file application k min-vaults unlinkable generate
     registry key all to yes out minutes reason file-name approval console console-token console-ca as offer rosters
-    collateral dev-root profile count days details only state json verbose help""".split()
+    collateral dev-root profile count days details dry-run only state json verbose help""".split()
 
 
 def options():

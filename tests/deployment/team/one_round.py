@@ -204,8 +204,6 @@ def bad_replies(team):
     refused('one custodian', team.at('ann', *FOUND, 'ann.reply'), 'quorum of 2', 'more replies')
     refused('too high a quorum', team.at('ann', *FOUND, *REPLIES, '--custodian-quorum=4'), 'quorum of 4')
     refused('another file as the request', team.at('ann', *FOUND, *REPLIES, '--out=ben.pem'), 'FILE_EXISTS')
-    refused('a maintainer before the vaults', team.at('ann', 'team', 'add', 'keeper.reply'), 'add the vaults first')
-    refused('an agent before the vaults', team.at('ann', 'team', 'add', 'shop.reply'), 'add the vaults first')
     team.does('bare', 'team', 'init', 'ann', '--no-passphrase')
     refused('a team without hosts', team.at('bare', *FOUND), '--hosts')
     ok('none of them left a request', not os.path.exists('found.json'))

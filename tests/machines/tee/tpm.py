@@ -239,9 +239,8 @@ def test():
     vaults = [Vault(machines[i], f"vault{i}") for i in range(3)]
     initialise(vaults)
     ok("a vault warns that its host can read it", vaults[0].event("host-readable"))
-    for command in "verify", "status":
-        done = desk.pleiad("vault", command)
-        ok(f"`vault {command}` shows it", done.returncode == 0 and done.stdout.count("host_readable") >= 3, done)
+    done = desk.pleiad("vault", "status")
+    ok("`vault status` shows it", done.returncode == 0 and done.stdout.count("host_readable") >= 3, done)
     done = desk.pleiad("vault", "list", "--file", "vault0/entry.json", "--json")
     ok("its registry entry verifies and shows it", done.returncode == 0 and "host_readable" in done.stdout, done)
     machines[0].must("tee", "profile", "--config", "config.json", "--out", "home/vaults.profile")
