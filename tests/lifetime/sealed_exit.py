@@ -97,7 +97,7 @@ def older(oldest, last, new):
         team.move_host(place, *team.vault_build(new))
     team.check_keys('in the new vaults')
     team.installed = oldest
-    for command in ('status',), ('key', 'recover', '--key', 'db'), ('sign', '--key', 'p256'):
+    for command in ('constellation', 'status'), ('key', 'recover', '--key', 'db'), ('sign', '--key', 'p256'):
         fails_with(f'an older `{command[0]}` learns the way forward', team.at('ann', *command, input='text'),
                    'program is older than release 0.6.0', 'UPGRADING.md')
 
