@@ -216,7 +216,7 @@ def by_set_descriptor(vm, disk, cause):
 
 WAYS = {'open': by_open, 'unlock': by_unlock, 'format': by_format, 'bind': by_bind, 'add-passphrase': by_add_passphrase,
         'reshare': by_reshare, 'set-descriptor': by_set_descriptor}
-WITHOUT_VOLUME_KEY = {'unbind', 'hand-over', 'list', 'descriptor', 'check-root', 'predict', 'stage'}
+WITHOUT_VOLUME_KEY = {'unbind', 'hand-over', 'list', 'descriptor', 'check-root', 'predict'}
 
 
 def presented_disks(vm):

@@ -67,9 +67,9 @@ OTHER_OPTIONS = {
     'another program owns the format': 'events grub-config runtime-log jwks',
     'a bearer token, or a URL that is one': 'webhook token token-file to-token console-token listen-token',
     'PEM, as for --dev-root and --identity': 'ca-file console-ca to-ca tls-ca tls-cert tls-client-ca tls-key root '
-                                             'issuer add-auditor sign recovery',
+                                             'issuer add-auditor recovery',
     "one of Pleiad's documents, as for --policy": 'approval build bundle config file grant keymaker-profile kv-policy '
-                                                  'like offer passkey replaces reviewed roster from head '
+                                                  'like offer passkey reviewed roster from head '
                                                   'clients issuers custodians',
 }
 
