@@ -663,6 +663,8 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     const struct pl_roster_draft *d = team->draft;
     bool resumes = false;
     PL_TRY(pl_draft_upgrade_if_due(team, rivals));
+    /* A chain keeps each basis, and restores and audits need a roster with the first vaults. */
+    team->draft->new_basis |= !now->m.vaults.n && d->m.vaults.n;
     PL_TRY(pl_team_begin_lists(team));
     PL_TRY(load_draft(next, team, d->m));
     const bool changes =

@@ -39,7 +39,7 @@ def old_disks(team):
     team.does('ann', 'team', 'add', '--quorum', '2', f'ann={HOME}/identity.pem.pub', *team.quorum())
     key = team.new_key()
     answer = parcel(team, key, first_id, old_offer)
-    ok("an import key of Ann's time gets no parcel", answer.get('detail') == 'GENERATION_STALE', answer)
+    ok("an import key of Ann's time gets no parcel", answer.get('cause') == 'generation_stale', answer)
     sealed = parcel(team, key, first_id, team.http(first, '/v1/import-key'))
     ok('the present one does', 'parcel' in sealed, sealed)
 
@@ -61,7 +61,7 @@ def old_disks(team):
     team.settle()
     answer = parcel(team, key, first_id, forked_offer)
     ok('such a generation gets no parcel',
-       answer.get('detail') == 'GENERATION_AWAITED', answer)
+       answer.get('cause') == 'generation_awaited', answer)
     first.disk += '.old'
     restart(first)
     ok('nor a cosignature, so it never serves',

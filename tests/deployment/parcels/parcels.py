@@ -205,7 +205,7 @@ def overtaken(team):
     until(lambda: team.at('ann', 'status').returncode == 0)
     text = refusal(key.ann.deliver, key.target, parcel)
     ok('a parcel from before a change of administrators is refused as outdated',
-       'GENERATION_STALE' in text and key.state() is None, text)
+       'generation_stale' in text and key.state() is None, text)
     ok('and a new one is accepted', key.hide().state() == 'active' and later.hide().state() == 'active')
 
 

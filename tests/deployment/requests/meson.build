@@ -16,7 +16,7 @@ foreach name : ['repeating', 'waits', 'outage', 'webhook']
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
 test('pasted', simulated, args: [files('pasted.py')],
-  env: reference_env + {'PLEIAD_ANY_NAME': pleiad_any_name.full_path()}, depends: reference_programs + [pleiad_any_name],
+  env: reference_env + {'ANY_NAME': pleiad_any_name.full_path()}, depends: reference_programs + [pleiad_any_name],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 
 # Secrets that the quorum gives to an application.

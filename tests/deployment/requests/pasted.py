@@ -77,7 +77,7 @@ def names(team):
 
 def existing_names(team):
     def earlier(*args):
-        done = run(os.environ['PLEIAD_ANY_NAME'], *args, env={'PLEIAD_HOME': team.folder('ann')})
+        done = run(os.environ['ANY_NAME'], *args, env={'PLEIAD_HOME': team.folder('ann')})
         assert done.returncode == 0, said(done)
 
     b1, b2 = (write(name, team.does('ann', 'sim', 'measure', '--as', name, '--', '/bin/true')) for name in ('b1', 'b2'))
