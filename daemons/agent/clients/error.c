@@ -63,6 +63,7 @@ enum pl_agent_status agent_status(pl_err e)
         {PL_E_TCB_INFO_FORMAT, PL_AGENT_UNAVAILABLE},
         {PL_E_QE_IDENTITY_FORMAT, PL_AGENT_UNAVAILABLE},
         {PL_E_NO_SPACE, PL_AGENT_INVALID},
+        {PL_E_TEAM_UPGRADE, PL_AGENT_INVALID},
         {PL_E_STATE, PL_AGENT_DENIED},
     };
     const enum pl_class kind = pl_err_class(e);

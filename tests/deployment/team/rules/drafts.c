@@ -107,7 +107,7 @@ TEST(a_promotion_replaces_no_build_and_undoes_no_retirement)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     world_start(NULL, SPEC(.annex = "'numbered_holds':null"));
-    CHECK_ERR(promote("shop", "v1", BUILD("01")), TEAM_CHANGE);
+    CHECK_ERR(promote("shop", "v1", BUILD("01")), TEAM_UPGRADE);
     world_start("3:v2", SPEC(.annex = LISTS_V1));
     CHECK_ERR(promote("shop", "v1", BUILD("03")), TEAM_CHANGE);
     CHECK_ERR(promote("shop", "v3", BUILD("00")), POLICY_PLACEHOLDER);

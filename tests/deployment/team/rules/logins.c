@@ -24,7 +24,7 @@ static pl_err approve_logins(const char *group, int bytes)
 TEST(logins_need_an_upgrade_and_a_group_of_agents_and_have_500_kib_together)
 {
     world_start(NULL, SPEC(.fields = AGENTS, .annex = NO_ANNEX));
-    CHECK_ERR(approve_logins("agents", 100), TEAM_CHANGE);
+    CHECK_ERR(approve_logins("agents", 100), TEAM_UPGRADE);
     world_start(NULL, SPEC(.fields = AGENTS));
     CHECK_ERR(approve_logins(PL_GROUP_ADMINS, 100), JSON_VALUE);
     CHECK_ERR(approve_logins(PL_GROUP_CREATORS, 100), JSON_VALUE);
