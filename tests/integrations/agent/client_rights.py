@@ -49,7 +49,8 @@ def source(name):
 
 ROUTES = {' '.join(row) for row in re.findall(r'\{"([A-Z]+)", "(.*?)",', source('daemons/agent/server/routes.c'))}
 NUMBERS = dict(zip(re.findall(r'^    PL_AGENT_(\w+)', re.search(
-    r'enum pl_agent_op \{.*?\};', source('integrations/agent_protocol/agent_protocol.h'), re.S)[0], re.M), [1, *range(3, 99)]))
+    r'enum pl_agent_op \{.*?\};', source('integrations/agent_protocol/agent_protocol.h'), re.S)[0], re.M),
+    [1, *range(3, 99)]))  # No operation has the number 2.
 
 
 def request_for(route, mount='transit'):

@@ -124,7 +124,7 @@ TEST(a_promotion_replaces_no_build_and_undoes_no_retirement)
 
 #define OWNER(team)    "'team':{'kind':'team','team':'" team "'}"
 #define VERSION(b)     "{'name':'shop','sha256':'" HEX(b) "'}"
-#define APPROVES(list) SPEC(.policies = list)
+#define APPROVES(list) SPEC(.policies = (list))
 
 static struct pl_team_change approval_of(const char *name, const char *owners)
 {

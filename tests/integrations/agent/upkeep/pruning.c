@@ -11,7 +11,7 @@ static unsigned discarded; /* bit N stands for version N */
 static pl_err load_versions(struct pl_kv_entry *entry)
 {
     entry->slots.n = 0;
-    for (uint8_t n = 1; n <= VERSIONS; n++)
+    for (uint8_t n = 1; n <= (uint8_t)VERSIONS; n++)
         PL_TRY(pl_kv_slots_add(&entry->slots, (struct pl_kv_slot){.version = n, .sealed.id = {n}}));
     return PL_OK;
 }
