@@ -1,4 +1,6 @@
 """The production vault and the command line on machines that a test provides."""
+import base64
+import hashlib
 import json
 import os
 import re
@@ -96,10 +98,21 @@ class Vault:
            read(self.log))
 
 
+def note_keys(vault):
+    """The verifier keys of a vault's log and witness, from its identity."""
+    url = f"https://{vault.endpoint}/v1/identity"
+    identity = json.loads(subprocess.check_output(["curl", "-sSk", "--noproxy", "*", "--http2", url]))
+    name, keys = "pleiad/vault/" + identity["vault_id"], {}
+    for use, kind in ("log", 1), ("witness", 4):
+        raw = bytes([kind]) + base64.urlsafe_b64decode(identity["key_list"]["statement"][use] + "=")[-32:]
+        key_id = hashlib.sha256(name.encode() + b"\n" + raw).hexdigest()[:8]
+        keys[use + "_key"] = f"{name}+{key_id}+{base64.b64encode(raw).decode()}"
+    return keys
+
+
 def configure(vaults):
     """Writes config.json, under which these running vaults witness each other."""
-    shown = {v.endpoint: json.loads(desk.must("vault", "status", "--json", v.endpoint)) for v in vaults}
-    listed = [configuration.witness(endpoint, status["evidence"]) for endpoint, status in shown.items()]
+    listed = [configuration.witness(v.endpoint, note_keys(v)) for v in vaults]
     configuration.write(path("config.json"), configuration.first(path("home"), listed), path("home"))
 
 

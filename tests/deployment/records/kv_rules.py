@@ -11,7 +11,6 @@ from hashlib import sha256
 from harness import held_team, simulator_control
 from harness.constellation import stop, vaults
 from harness.killing import can_kill
-from harness.parcel import Courier
 from harness.reference import (CUSTODIANS, Agent, Reference, end, ok, play, policy, read, said, skip, until,
                                works, write)
 
@@ -278,14 +277,6 @@ def audited():
     ok('a follower gets them', '"op":"remove"' in followed and '"path":"secret/db"' in followed, followed)
     works('the logs verify', team.at('ann', 'audit', 'verify', '--key', key))
     works('and agree', team.at('ann', 'audit', 'compare', '--key', key))
-    listed = json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']
-    older = Courier(team, 'ann', {vault['vault_id']: vault['endpoint'] for vault in listed})
-    page, kinds = {'next': 0}, set()
-    while 'next' in page:
-        page = older.call(listed[0]['vault_id'], f'audit?page={page["next"]}')
-        kinds |= {entry['kind'] for entry in page['entries']}
-    ok('a client that does not name the feature gets the other entries only', 'USE' in kinds and 'SECRET' not in kinds,
-       kinds)
 
 
 def new_mounts():

@@ -10,6 +10,7 @@ import tempfile
 
 from cryptography.hazmat.primitives.asymmetric import ed25519
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from harness.agents import PLEIAD, run
 from harness.desks import ANNEX, annex_entry, b64u, canonical, digest, end, ok, play, pleiad, read, write
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..')
@@ -243,7 +244,7 @@ def summary():
     first = {**BARE, 'vaults': FULL['vaults'][1:], 'vault_profiles': [{**PROFILE, 'tee': 'sgx'}]}
     now = {**FULL, 'previous': [], 'new_basis': True}
     display, = displays(first, [now])
-    shown = pleiad('approval', 'show', write('request.json', canonical(request(first, now))))
+    shown = run(PLEIAD, 'approval', 'show', write('request.json', canonical(request(first, now)))).stdout
     kinds = 'passkey', 'CUSTODIAN', 'Add the vault', 'BUILD', 'configuration', 'logins', 'UNFREEZE', 'group jobs'
     ok('the summary has every change of a roster', display in shown.split('In full:')[0]
        and all(kind in display for kind in kinds), shown)
