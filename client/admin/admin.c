@@ -439,7 +439,7 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
     struct pl_hsm *hsm = borrowed ? borrowed : admin->hsm;
     if (change != PL_HSM_FREEZE)
-        PL_TRY(pl_hsm_require_upgraded(hsm));
+        PL_TRY(pl_hsm_require_protected(hsm));
     PL_TRY(pl_admin_check_approvals(admin, hsm, c.options.approval, c.options.approvals));
     c.approved = *key;
     c.approved.approval = c.options.approval;

@@ -430,7 +430,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     PL_TRY(pl_admin_enter(admin));
-    PL_TRY(pl_admin_leave(admin, pl_anchor_require_upgraded(admin->app, admin->key.anchor)));
+    PL_TRY(pl_admin_leave(admin, pl_anchor_require_protected(admin->app, admin->key.anchor)));
     /* A retirement is recorded first, because its repetition no longer finds the profile. */
     const bool retires = admin->update.op == PL_OP_RETIRE;
     bool noted = retires && pl_admin_note_template(admin) == PL_OK;

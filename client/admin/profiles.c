@@ -89,7 +89,7 @@ static pl_err send_each(struct pl_admin *a, struct pl_ask ask, const struct pl_a
     }
     if (!any)
         return PL_OK;
-    PL_TRY(pl_anchor_require_upgraded(a->app, a->key.anchor));
+    PL_TRY(pl_anchor_require_protected(a->app, a->key.anchor));
     ask.passed_over = skip;
     ask.receipt = strcmp(ask.method, "PUT") != 0; /* a change of policy has another answer */
     PL_TRY(pl_admin_ask(a, &ask, o));

@@ -40,7 +40,7 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
         order.document_bytes = a->plan.document.n;
     }
     if (is_gated(order.op))
-        PL_TRY(pl_anchor_require_upgraded(a->app, key.anchor));
+        PL_TRY(pl_anchor_require_protected(a->app, key.anchor));
     if (!order.requester) {
         PL_TRY(own_requester(requester, a));
         order.requester = requester;

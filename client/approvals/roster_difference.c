@@ -466,6 +466,7 @@ static void tell_annex(const struct page *p)
                                        "/policies_sha256",
                                        ("/" PL_ANNEX_P256),
                                        ("/" PL_ANNEX_NUMBERED),
+                                       ("/" PL_ANNEX_SAFE),
                                        ("/" PL_ANNEX_CUSTOMERS),
                                        NULL};
     const bool tells_holds =

@@ -13,4 +13,6 @@ void pl_display_rules(struct pl_wr *w, const struct pl_roster *was, const struct
     if (is->numbered_holds && !was->numbered_holds)
         pl_display_line(w, "Have the vaults apply each restriction to later copies, and refuse "
                            "approvals from before it. This cannot be undone.");
+    if (is->safe_defaults && !was->safe_defaults)
+        pl_display_line(w, "Give the team the safe defaults of a new team. This cannot be undone.");
 }

@@ -533,7 +533,7 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     pl_attempts_begin(&attempts, 0);
-    pl_err e = pl_hsm_require_upgraded(hsm);
+    pl_err e = pl_hsm_require_protected(hsm);
     if (e != PL_OK) /* the record may have a key that the caller can use instead */
         return unread ? PL_FAIL(TURN_AGAIN) : e;
     do
@@ -736,7 +736,7 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(pl_encode(&k.use, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &k.spec));
-    PL_TRY(pl_hsm_require_upgraded(parent->hsm));
+    PL_TRY(pl_hsm_require_protected(parent->hsm));
     k.use.item->has_keep = true;
     k.use.item->keep = k.spec.type;
     PL_TRY(pl_hsm_at_one_replica(parent, &k.use.options, prepare_kept, &k));

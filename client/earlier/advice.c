@@ -1,5 +1,6 @@
 #include "client/earlier/advice.h"
 #include "client/vault_list/team.h"
+#include "policy/team/annex.h"
 #include "private/secrets.h"
 
 #include <stdio.h>
@@ -19,12 +20,17 @@ void pl_health_advise_upgrade(struct pl_health *h, const struct pl_roster *roste
         consequence = "one agent can destroy a key at once";
     else if (with_holds && !pl_roster_numbers_holds(with_holds))
         consequence = "a reshare, a restore or an earlier approval can undo a restriction";
-    if (!consequence)
+    if (consequence)
+        (void)snprintf(p.text, sizeof(p.text),
+                       "the team lacks protections, so %s; until its upgrade, it only serves, "
+                       "freezes, backs up and restores its keys",
+                       consequence);
+    else if (with_holds && !pl_roster_is_upgraded(with_holds))
+        (void)snprintf(p.text, sizeof(p.text),
+                       "the team lacks the safe defaults of a new team; upgrade it once every "
+                       "vault is updated");
+    else
         return;
-    (void)snprintf(p.text, sizeof(p.text),
-                   "the team lacks protections, so %s; until its upgrade, it only serves, freezes, "
-                   "backs up and restores its keys",
-                   consequence);
     pl_health_problem(h, NULL, p);
 }
 

@@ -2,8 +2,8 @@
 #include "client/holds/holds.h"
 #include "client/vault_list/team.h"
 
-/* Numbered holds were the last protection, and every upgrade that adds them adds the others. */
-pl_err pl_roster_require_upgraded(const struct pl_roster *roster)
+/* Every upgrade that adds numbered holds adds the other protections. */
+pl_err pl_roster_require_protected(const struct pl_roster *roster)
 {
     PL_REQUIRE(pl_roster_numbers_holds(roster), TEAM_UPGRADE);
     return PL_OK;
@@ -29,7 +29,7 @@ static bool is_behind(struct pl_app *app, const struct pl_anchor *anchor)
     return !pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_NUMBERED), "true");
 }
 
-pl_err pl_anchor_require_upgraded(struct pl_app *app, const struct pl_anchor *anchor)
+pl_err pl_anchor_require_protected(struct pl_app *app, const struct pl_anchor *anchor)
 {
     PL_REQUIRE(!is_behind(app, anchor), TEAM_UPGRADE);
     return PL_OK;
@@ -45,7 +45,7 @@ static bool is_hsm_behind(struct pl_hsm *hsm)
     return result;
 }
 
-pl_err pl_hsm_require_upgraded(struct pl_hsm *hsm)
+pl_err pl_hsm_require_protected(struct pl_hsm *hsm)
 {
     if (!is_hsm_behind(hsm))
         return PL_OK;

@@ -1,4 +1,4 @@
-/* The gate for a team whose roster lacks any protection that a new team has. Such a team uses and
+/* The gate for a team whose roster lacks a protection of release 0.6.0. Such a team uses and
  * freezes its keys, keeps their copies, replaces and updates its vaults, and backs up and restores.
  * Every other change passes this gate first, so the code behind it can rely on all protections.
  *
@@ -10,12 +10,12 @@
 #include "policy/team/roster.h"
 
 /* TEAM_UPGRADE. The roster must have the annex that it names. */
-PL_CHECKED pl_err pl_roster_require_upgraded(const struct pl_roster *roster);
+PL_CHECKED pl_err pl_roster_require_protected(const struct pl_roster *roster);
 /* The same for the team of an anchor. It passes any other anchor, and NULL. It also passes if
  * neither the folder nor a vault has the annex, and leaves it to the change to report the outage.
  * It may contact the vaults, like pl_round_run_as(). */
-PL_CHECKED pl_err pl_anchor_require_upgraded(struct pl_app *app, const struct pl_anchor *anchor);
+PL_CHECKED pl_err pl_anchor_require_protected(struct pl_app *app, const struct pl_anchor *anchor);
 /* The same, but it looks for a newer roster before it refuses. Do not hold the pl_hsm's lock. */
-PL_CHECKED pl_err pl_hsm_require_upgraded(struct pl_hsm *hsm);
+PL_CHECKED pl_err pl_hsm_require_protected(struct pl_hsm *hsm);
 
 #endif

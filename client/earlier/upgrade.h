@@ -6,7 +6,7 @@
 
 /* The gate for a draft that does more than keep the vaults running. A team without vaults has
  * stored nothing yet, so its draft gets the protections instead. TEAM_UPGRADE. */
-PL_CHECKED pl_err pl_draft_require_upgraded(struct pl_team *team);
+PL_CHECKED pl_err pl_draft_require_protected(struct pl_team *team);
 /* Adds the protections to a draft that cannot do without them: one with the team's first vaults, or
  * one for vaults that have a rival roster with an annex, and so refuse a roster without one. */
 PL_CHECKED pl_err pl_draft_upgrade_if_due(struct pl_team *team, const struct pl_rivals *rivals);

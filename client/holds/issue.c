@@ -173,7 +173,7 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
     if (member)
         PL_TRY(find_suspendable(&who, roster, member));
-    return pl_hsm_require_upgraded(hsm);
+    return pl_hsm_require_protected(hsm);
 }
 
 pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
@@ -219,7 +219,7 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
                POLICY_NAME);
     if (!pl_anchor_is_administrator(hsm->anchor, hsm->app))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
-    PL_TRY(pl_hsm_require_upgraded(hsm));
+    PL_TRY(pl_hsm_require_protected(hsm));
     const struct pl_api_hold m = pl_hold_retiring(application, name, sha256);
     return pl_warning_publish(&warning, pl_hold_issue(&warning, hsm, m));
 }

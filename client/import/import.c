@@ -176,7 +176,7 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
-    PL_TRY(pl_hsm_require_upgraded(hsm));
+    PL_TRY(pl_hsm_require_protected(hsm));
     PL_TRY(require_type(key, s.type));
     const char *why_whole;
     PL_TRY(pl_hsm_choose_custody(&s, &why_whole, hsm,
@@ -284,7 +284,7 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
     if (t.spec.grant.n || !signer)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only %s prepares an offline import",
                               hsm->anchor->team ? "an administrator or a creator" : "the owner");
-    PL_TRY(pl_hsm_require_upgraded(hsm));
+    PL_TRY(pl_hsm_require_protected(hsm));
     PL_TRY(choose_offline_custody(&t.spec, &(const char *){NULL}, hsm));
     PL_TRY(find_target(&t, hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
@@ -472,7 +472,7 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(place, NO_MEMORY);
-    PL_TRY(pl_hsm_require_upgraded(hsm));
+    PL_TRY(pl_hsm_require_protected(hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app, hsm->anchor, sealed)));
     const struct pl_hex32 vault = pl_hex32(m.to.key.vault_id);

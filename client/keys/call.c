@@ -304,7 +304,7 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
     if (e.op == PL_HSM_ROTATE)
-        PL_TRY(pl_hsm_require_upgraded(key->hsm));
+        PL_TRY(pl_hsm_require_protected(key->hsm));
     if (e.op == PL_HSM_ROTATE && e.options.min_version && e.options.approvals)
         PL_TRY(check_approvals(key, &e.options));
     if (e.op == PL_HSM_ROTATE &&

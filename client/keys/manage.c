@@ -125,7 +125,7 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_encode(&e, key, calls, n, n > 1));
     if (e.op == PL_HSM_ROTATE)
-        PL_TRY(pl_hsm_require_upgraded(key->hsm));
+        PL_TRY(pl_hsm_require_protected(key->hsm));
     struct asking a = {.key = key,
                        .encoded = &e,
                        .order = {.requester = requester, .life_s = life_s},

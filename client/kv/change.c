@@ -293,7 +293,7 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
     PL_TRY(value.n ? pl_kv_require_readable(kv) : PL_OK);
     PL_TRY(pl_kv_entry_open(&c.entry, kv, path, NULL));
     if (!kv->has_passed_gate)
-        PL_TRY(pl_hsm_require_upgraded(kv->hsm));
+        PL_TRY(pl_hsm_require_protected(kv->hsm));
     pl_err e = run(&c, MOUNT_AGE_MS);
     if (c.wrapped != PL_OK) {
         /* Nothing was written. The mount may have another key by now, or the key other members. */

@@ -170,7 +170,7 @@ pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
     snprintf(m.prefix, sizeof(m.prefix), "%.*s/", (int)n, mount);
     PL_TRY(pl_kv_require_readable(kv));
     pl_hsm_refresh(kv->hsm);
-    PL_TRY(pl_hsm_require_upgraded(kv->hsm));
+    PL_TRY(pl_hsm_require_protected(kv->hsm));
     PL_TRY(pl_kv_writer_open(&m.writer, kv, &kv->own));
     PL_TRY(pl_kv_writer_check(&m.writer));
     PL_TRY(check_room(&m));

@@ -57,7 +57,7 @@ pl_err pl_team_set_logins(struct pl_team *team, const char *name, struct pl_byte
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     pl_hsm_enter();
-    PL_TRY(pl_team_require_upgraded(team));
+    PL_TRY(pl_team_require_protected(team));
     const struct pl_span old = pl_team_draft_logins(team);
     if (!pl_is_policy_name(pl_span_str(name)))
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a name has 1 to 31 of a-z A-Z 0-9 - _ .");

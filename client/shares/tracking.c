@@ -179,7 +179,7 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     PL_TRY(pl_acting_split(&as, &named, app));
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!order->descriptor || !pl_file_there(order->descriptor)) /* the split refuses that itself */
-        PL_TRY(pl_anchor_require_upgraded(app, order->anchor));
+        PL_TRY(pl_anchor_require_protected(app, order->anchor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
         return split_tracked(app, order, report);
     if (!sync.record)

@@ -120,7 +120,7 @@ pl_err pl_team_admit(struct pl_team *team, const char *application, const char *
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_build_id id;
     pl_hsm_enter();
-    PL_TRY(pl_team_require_upgraded(team));
+    PL_TRY(pl_team_require_protected(team));
     PL_TRY(pl_build_check(
         &text, &id, team->app->crypto,
         &(struct pl_stage_spec){.app = application, .name = name, .profile = profile}));
@@ -150,7 +150,7 @@ pl_err pl_team_readmit(struct pl_team *team, const char *application, const uint
     struct pl_resumption *resumed = &team->resumed;
     struct pl_build_id id = {.application = ""};
     pl_hsm_enter();
-    PL_TRY(pl_team_require_upgraded(team));
+    PL_TRY(pl_team_require_protected(team));
     PL_TRY(check_name("an application", application));
     memcpy(id.application, application, strlen(application));
     memcpy(id.sha256, sha256, sizeof(id.sha256));

@@ -43,7 +43,7 @@ static pl_err open_holds(struct pl_hold_set *out, struct pl_hsm *hsm)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "only a team keeps lists of builds; name the keys with --key");
     PL_TRY(pl_hsm_holds(out, hsm));
-    return out->roster ? PL_OK : pl_roster_require_upgraded(pl_anchor_roster(hsm->anchor));
+    return out->roster ? PL_OK : pl_roster_require_protected(pl_anchor_roster(hsm->anchor));
 }
 
 /* A proposal ends with its promotion, and one from before a retirement does not come back. */

@@ -96,7 +96,7 @@ pl_err pl_draft_begin(struct pl_team *team)
 {
     if (team->draft && team->draft->has_passed_gate)
         return PL_OK;
-    PL_TRY(pl_draft_require_upgraded(team));
+    PL_TRY(pl_draft_require_protected(team));
     PL_TRY(pl_draft_open(team));
     team->draft->has_passed_gate = true;
     return PL_OK;

@@ -305,7 +305,7 @@ pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const cha
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     const struct pl_roster_member *who = member ? pl_roster_named(now, pl_span_str(member)) : NULL;
     pl_hsm_enter();
-    PL_TRY(pl_team_require_upgraded(team));
+    PL_TRY(pl_team_require_protected(team));
     if (what == PL_RESUME_MEMBER && !who)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "the team has no such member; `pleiad status` names the suspended");

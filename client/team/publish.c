@@ -96,7 +96,6 @@ pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
     for (size_t i = 0; i < d->vaults; i++)
         older += pl_err_code(r.answer[i]->error) == PL_E_VAULT_RELEASE;
     PL_REQUIRE(2 * older < d->vaults, VAULT_RELEASE); /* no majority could log a roster */
-    out->has_older_vault = older > 0;
     for (size_t i = 0; i < d->vaults && out->n < PL_RIVALS_MAX; i++)
         if (r.answer[i]->error == PL_OK)
             add_rival(out, team, pl_result_span(r.answer[i]));

@@ -55,8 +55,7 @@ enum { PL_RIVALS_MAX = 7 };
 struct pl_rivals {
     uint8_t sha256[PL_RIVALS_MAX][32];
     size_t n;
-    bool has_annex;       /* one of them has */
-    bool has_older_vault; /* some vault is too old to be asked */
+    bool has_annex; /* one of them has */
 };
 PL_CHECKED pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team);
 /* peers.c: fails if the vaults that answer would not accept each other under `next`. */

@@ -59,6 +59,7 @@ static void load_unwitnessed_max(struct load *l, struct pl_json *j)
     uint64_t n;
     pl_json_u53(j, PL_UNWITNESSED_MAX, &n);
     l->p.life.unwitnessed_max = (uint32_t)n;
+    l->p.life.has_unwitnessed_max = true;
 }
 
 /* The owners must have time to object, and what is proposed ends after 30 days. */

@@ -168,6 +168,7 @@ struct pl_lifecycle {
     /* So many acts that only show something may a vault answer before its witnesses saw the first
      * of them, when something of this key is shown: at most PL_UNWITNESSED_MAX. */
     uint32_t unwitnessed_max;
+    bool has_unwitnessed_max; /* if not, that number does not apply to the uses of a replica */
     /* Who may promote a new build that he proposed himself, so much later, without an owner's word:
      * principals with a key of their own. by 0: nobody. */
     struct {

@@ -174,7 +174,7 @@ struct pl_hsm_config {
 #define PL_HSM_CONFIG(...)                                                                         \
     ((struct pl_hsm_config){.size = sizeof(struct pl_hsm_config), __VA_ARGS__})
 
-/* Opens the TEE, reads the anchor and starts the I/O thread; no vault is contacted yet. Any
+/* Opens the TEE, reads the anchor and starts the I/O thread. Any
  * thread may call it; libpleiad(3) says why it should come early. Errors: DEV_NONE,
  * HOME_OTHERS, ANCHOR_*, FILE_*, CALL_ARGUMENT, and those of the TEE. */
 PL_API_CHECKED pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config);

@@ -17,7 +17,7 @@
 enum { PL_APPROVAL_BYTES_MAX = 1 << 20 };
 
 /* The detail of a DENIED error contains this text if approvals alone would allow the request, or
- * if the first unmet condition is an approval. Older vaults consider only the first condition. */
+ * if the first unmet condition is an approval. */
 #define PL_DETAIL_NEEDS_APPROVAL "pleiad approval request"
 
 struct pl_approval;

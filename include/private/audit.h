@@ -87,7 +87,7 @@ typedef bool pl_audit_callback(void *arg, const struct pl_audit_entry *entry);
 
 /* For a member of a team: delivers one vault's entries about all keys whose last policy lets the
  * caller audit them without conditions, including destroyed keys. *out_archived_s is as in
- * pl_audit_position. The errors are those of pl_audit_read(), and NO_ROUTE from an older vault. */
+ * pl_audit_position. The errors are those of pl_audit_read(). */
 [[nodiscard]] pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
                                          const struct pl_place *vault,
                                          const struct pl_audit_options *options,

@@ -32,8 +32,7 @@ struct pl_changes {
 void pl_restrictions_begin(const struct pl_hsm *hsm);
 [[nodiscard]] pl_err pl_restrictions_end(struct pl_hsm *hsm);
 
-/* For each vault of a struct pl_changes: its `changed`, but without the writes of KV secrets. A
- * vault of release 0.3.0 counts those too. */
+/* For each vault of a struct pl_changes: its `changed`, but without the writes of KV secrets. */
 struct pl_key_changes {
     uint64_t changed[PL_VAULTS_MAX];
 };

@@ -36,7 +36,7 @@ struct pl_inventory_vault {
     const struct pl_place *place;
     pl_err error; /* why it does not serve; NULL if it does */
     bool listed;  /* it has shown the caller some or all of its copies */
-    /* It has shown all of them. An older vault cannot, and only administrators see everything. */
+    /* It has shown all of them. Only administrators see everything. */
     bool complete;
     /* Live copies that no descriptor explains, including former copies of an item that is lost. */
     size_t unaccounted;

@@ -74,7 +74,7 @@ int tool_team_upgrade(struct tool *t)
     int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    if (pl_team_require_upgraded(team.team) == PL_OK)
+    if (pl_team_is_upgraded(team.team))
         tool_note(t, "the team is upgraded already");
     else
         code = propose(t, &team);

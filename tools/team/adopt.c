@@ -283,7 +283,7 @@ static int adopt_keys(struct tool *t, const struct tool_team *team)
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
     uint8_t digest[32];
     tool_each_init(&e, t);
-    pl_err why = pl_team_require_upgraded(team->team);
+    pl_err why = pl_team_require_protected(team->team);
     if (why == PL_OK)
         why = tool_key_digest(digest, team->h.dir);
     if (why == PL_OK)

@@ -38,7 +38,7 @@ static pl_err check_vaults(const struct pl_team *team)
 {
     struct pl_wr builds PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
-    PL_TRY(pl_team_require_upgraded(team));
+    PL_TRY(pl_team_require_protected(team));
     if (roster->m.vaults.n < 3)
         return REFUSE("a customer's secret needs at least three vaults; add more with `pleiad "
                       "constellation add`");

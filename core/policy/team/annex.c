@@ -145,6 +145,7 @@ static pl_err take_annex(struct pl_roster *r, struct pl_crypto *c, struct pl_spa
     PL_TRY(manifest.n ? read_manifest(r, manifest) : PL_OK);
     r->strict = pl_span_is(pl_json_member(text, "strict"), "true");
     r->numbered_holds = pl_span_is(pl_json_member(text, PL_ANNEX_NUMBERED), "true");
+    r->safe_defaults = pl_span_is(pl_json_member(text, PL_ANNEX_SAFE), "true");
     r->threshold_p256 = pl_span_is(pl_json_member(text, PL_ANNEX_P256), "true");
     free(r->annexed);
     r->annexed = malloc(size);
@@ -284,6 +285,8 @@ static const char *find_dropped(const struct pl_roster *now, const struct pl_ros
         return "it drops the member for the lists of builds, which must stay even if it is empty";
     if (now->numbered_holds && !next->numbered_holds)
         return "it drops the numbered holds";
+    if (now->safe_defaults && !next->safe_defaults)
+        return "it drops the safe defaults";
     return now->strict && !next->strict ? "it drops the strict rules" : NULL;
 }
 

@@ -23,10 +23,12 @@
 #define PL_ANNEX_TYP    "pleiad-annex-1"
 #define PL_ANNEX_EMPTY  "{\"typ\":\"" PL_ANNEX_TYP "\"}"
 #define PL_ANNEX_FIRST                                                                             \
-    "{\"holds\":{},\"numbered_holds\":true,\"strict\":true,\"typ\":\"" PL_ANNEX_TYP "\"}"
+    "{\"holds\":{},\"numbered_holds\":true,\"safe_defaults\":true,\"strict\":true,"                \
+    "\"typ\":\"" PL_ANNEX_TYP "\"}"
 #define PL_ANNEX_ROUTE  "/v1/team/annexes/"
 #define PL_ANNEX_P256   "threshold_p256"
 #define PL_ANNEX_NUMBERED "numbered_holds"
+#define PL_ANNEX_SAFE   "safe_defaults"
 #define PL_ANNEX_CUSTOMERS "customers"
 #define PL_ANNEX_LOGINS "logins"
 #define PL_ANNEX_LOGINS_BYTES "logins_bytes"
@@ -35,6 +37,13 @@ enum {
     PL_SUPPLEMENT_BYTES = PL_LIMIT_LOGINS_BYTES, /* one fits an entry of the log */
     PL_SUPPLEMENTED_BYTES = 960 * 1024,          /* of a roster as it is sent to a vault */
 };
+
+/* Whether the team has today's defaults, as a new team has, and an older one after its upgrade. No
+ * vault of release 0.6.0 follows such a roster. False for NULL, and while it lacks its annex. */
+static inline bool pl_roster_is_upgraded(const struct pl_roster *r)
+{
+    return r && r->safe_defaults;
+}
 
 PL_CHECKED pl_err pl_annex_digest(struct pl_crypto *c, uint8_t out[static 32],
                                   struct pl_span canonical);
@@ -84,7 +93,7 @@ PL_CHECKED pl_err pl_roster_receive(struct pl_roster **out, struct pl_crypto *c,
 
 /* What a vault and a signer require of `next` besides pl_roster_follows(): it does not drop the
  * annex, adds one only as a new basis, has all parts of an annex that this program understands, and
- * keeps the manifest, the strict rules and the numbered holds. `now` and `out_why` may be NULL.
+ * keeps the manifest and each switch that cannot be undone. `now` and `out_why` may be NULL.
  * ROSTER_ANNEX, NO_MEMORY. */
 PL_CHECKED pl_err pl_annex_follows(const struct pl_roster *now, const struct pl_roster *next,
                                    const char **out_why);

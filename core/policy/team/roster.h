@@ -97,7 +97,7 @@ struct pl_roster {
     /* From the annex, and zero while its text is not known. */
     struct pl_manifest manifest;
     struct pl_build_lists listed;
-    bool strict, threshold_p256, numbered_holds;
+    bool strict, threshold_p256, numbered_holds, safe_defaults;
     struct pl_span customers; /* see policy/customer.h; empty: none */
 
     /* Private. */

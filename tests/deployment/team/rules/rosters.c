@@ -192,6 +192,7 @@ static const struct {
 } weakenings[] = {
     {"drops the annex", .next.annex = NO_ANNEX},
     {"drops the manifest", .next.annex = "'holds':null"},
+    {"drops the safe defaults", .next.annex = "'safe_defaults':null"},
     {"drops the numbered holds", .next.annex = "'numbered_holds':null"},
     {"drops the strict rules", .next.annex = "'strict':null"},
     {"drops the strict rules", .next.annex = "'strict':false"},

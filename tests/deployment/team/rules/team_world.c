@@ -203,7 +203,8 @@ static const char *annex_with(const char *changes)
     for (const char *at; (at = strchr(changes, '@'));)
         changes = TEXT("%.*s'%s'%s", (int)(at - changes), changes,
                        base64_of(PL_ARR(world.hold[0]->id)), at + 1);
-    return object_with("'holds':{},'numbered_holds':true,'strict':true,'typ':'pleiad-annex-1'",
+    return object_with("'holds':{},'numbered_holds':true,'safe_defaults':true,'strict':true,"
+                       "'typ':'pleiad-annex-1'",
                        changes);
 }
 

@@ -12,9 +12,9 @@
 
 static const char *const earlier_annexes[] = {
     NO_ANNEX,
-    "'holds':null,'strict':null,'numbered_holds':null",
-    "'strict':null,'numbered_holds':null",
-    "'numbered_holds':null",
+    "'holds':null,'strict':null,'numbered_holds':null,'safe_defaults':null",
+    "'strict':null,'numbered_holds':null,'safe_defaults':null",
+    "'numbered_holds':null,'safe_defaults':null",
 };
 
 static const struct pl_roster *request_upgrade(struct pl_approval **out)
@@ -38,16 +38,30 @@ TEST(one_roster_gives_any_earlier_team_the_annex_of_a_new_one)
     }
 }
 
+TEST(a_team_that_lacks_only_the_defaults_passes_the_gate_and_can_be_upgraded)
+{
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    world_start(NULL, SPEC(.annex = "'safe_defaults':null"));
+    CHECK_OK(pl_team_require_protected(&world.team));
+    CHECK(!pl_team_is_upgraded(&world.team));
+    CHECK(pl_span_is(request_upgrade(&request)->annex, PL_ANNEX_FIRST));
+}
+
 TEST(a_vault_that_is_too_old_stops_an_upgrade_but_a_silent_one_does_not)
 {
-    for (unsigned is_older = 0; is_older < 2; is_older++) {
+    const struct {
+        pl_err answer;
+        enum pl_code result;
+    } rows[] = {{PL_FAIL(NET_CONNECT), PL_E_OK},
+                {PL_FAIL(VAULT_RELEASE), PL_E_VAULT_RELEASE},
+                {PL_FAIL(ROSTER_NONE), PL_E_VAULT_RELEASE}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
         world_start(NULL, SPEC(.annex = NO_ANNEX));
         world.vaults.silent = 1;
-        world.vaults.refusal = is_older ? PL_FAIL(VAULT_RELEASE) : NULL;
+        world.vaults.refusal = rows[i].answer;
         MUST(pl_team_upgrade(&world.team));
-        CHECK(pl_err_code(pl_team_request(&world.team, NULL, &request)) ==
-              (is_older ? PL_E_VAULT_RELEASE : PL_E_OK));
+        CHECK(pl_err_code(pl_team_request(&world.team, NULL, &request)) == rows[i].result);
     }
 }
 
