@@ -52,6 +52,7 @@ pl_err pl_replaced_digest(uint8_t out[static 32], struct pl_crypto *c,
         pl_wr_bytes(&head, PL_ARR(slot->sealed.id));
         pl_wr_u8(&head, slot->sealed.parts);
         pl_wr_vec(&head, slot->key);
+        pl_wr_bytes(&head, slot->lock);
     }
     PL_TRY(pl_wr_end(&head));
     const struct pl_span parts[] = {pl_wr_span(&head), slot ? slot->box : record->payload};

@@ -1,11 +1,13 @@
 /* A backup's copy of the guarded records, from which one KV secret can be brought back. Their
- * values stay encrypted, so only the live KV key opens them. The file is sealed like the index, and
- * its body is:
+ * values stay encrypted, so only the live KV key opens them, and they lack their passes
+ * (vault/records/kv_lock.h). The file is sealed like the index, and its body is:
  *
  *     for each record: vec name, vec policy, vec payload */
 #include "private/saved_secret.h"
 #include "client/backup/replaced.h"
+#include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
+#include "platform/name.h"
 #include "vault/map.h"
 
 #include <inttypes.h>
@@ -220,7 +222,48 @@ static int last_first(const void *left, const void *right)
 
 /* ---- Reading one ----------------------------------------------------------------------------- */
 
-static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struct pl_span secrets)
+/* Gives the entry the slot's data key. */
+static pl_err unwrap_with_quorum(struct pl_kv_entry *entry, const struct pl_kv_slot *slot,
+                                 const struct pl_saved_query *query)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct pl_kv_unwrap use;
+    char reason[PL_KV_PATH_MAX + 64];
+    struct pl_wr w = pl_wr_fixed(reason, sizeof(reason) - 1);
+    pl_wr_str(&w, "bring back version ");
+    pl_wr_decimal(&w, slot->version);
+    pl_wr_str(&w, " of the KV secret ");
+    pl_put_safe_text(&w, entry->path);
+    reason[w.n] = '\0';
+    PL_TRY(pl_kv_unwrap_of(&use, entry, slot));
+    use.options.reason = reason;
+    PL_TRY(pl_kv_key_open(&key, entry->kv, slot->key, entry->policy));
+    memcpy(entry->data_key_of, slot->sealed.id, PL_KV_ID_BYTES);
+    const pl_err e = query->with_quorum(&entry->data_key, key, &use.call);
+    if (pl_err_code(e) == PL_E_TEAM_ROLE)
+        return pl_hsm_explain(e, "version %" PRIu32 " comes back only with the quorum: %s",
+                              slot->version, pl_hsm_detail());
+    return e;
+}
+
+/* A value that its secret still has needs no approval. */
+static pl_err unbox(struct pl_wr *out, struct pl_kv_entry *entry, struct pl_kv_slot slot,
+                    const struct pl_saved_query *query)
+{
+    struct pl_kv_entry *live PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    PL_TRY(pl_kv_read(&live, entry->kv, query->path));
+    const struct pl_kv_slot *same = pl_kv_slots_find(&live->slots, slot.sealed.id);
+    if (same && pl_kv_pass_fits(entry->reg.crypto, same->pass, slot.lock))
+        slot.pass = same->pass;
+    const pl_err e = pl_kv_unbox(out, entry, &slot, entry->policy);
+    if (pl_err_code(e) != PL_E_TEAM_ROLE)
+        return e;
+    PL_TRY(unwrap_with_quorum(entry, &slot, query));
+    return pl_kv_unbox(out, entry, &slot, entry->policy);
+}
+
+static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struct pl_span secrets,
+                      const struct pl_saved_query *query)
 {
     struct pl_wr box PL_CLEANUP(pl_wr_free) = pl_wr_heap(secrets.n);
     struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
@@ -245,7 +288,9 @@ static pl_err decrypt(struct pl_saved_secret *out, struct pl_kv_slot slot, struc
     PL_TRY(pl_wr_end(&box));
     slot.box = pl_wr_span(&box);
     slot.sealed.parts = 0;
-    const pl_err e = pl_kv_unbox(&value, entry, &slot, entry->policy);
+    const pl_err e = unbox(&value, out->entry, slot, query);
+    if (pl_err_code(e) == PL_E_TEAM_ROLE)
+        return e;
     if (e != PL_OK)
         return pl_hsm_explain(e, "the saved value needs version %u of the key %.*s%s%s",
                               slot.key_version, (int)slot.key.n, (const char *)slot.key.p,
@@ -264,7 +309,7 @@ static pl_err read_candidate(struct pl_saved_secret *out, const struct search *s
     PL_TRY(pl_secrets_next(&record, &r));
     PL_TRY(pl_kv_entry_parse(out->entry, &record));
     out->entry->slots.n = 0; /* they borrow from the search */
-    return decrypt(out, out->entry->slots.at[c->slot], records);
+    return decrypt(out, out->entry->slots.at[c->slot], records, s->query);
 }
 
 static pl_err explain_absence(const struct search *s, bool has_skipped)

@@ -234,12 +234,11 @@ static pl_err take_logged(struct collection *c, struct pl_rd *r)
 {
     struct pl_value record PL_CLEANUP(pl_value_free) = {0};
     struct pl_api_record_slot slot = {.serial = pl_rd_be64(r)};
-    struct pl_vote vote;
     bool authentic;
     slot.round = pl_rd_be64(r);
     slot.value = pl_rd_vec(r, PL_LIMIT_RECORD_BYTES);
     PL_REQUIRE(!r->bad, VAULT_ANSWER);
-    const pl_err e = pl_guarded_open(&record, &vote, &authentic, &c->entry->reg, &slot);
+    const pl_err e = pl_guarded_open_logged(&record, &authentic, &c->entry->reg, &slot);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
     if (!authentic) /* its ballot may be forged, and so must outrank no other */

@@ -4,6 +4,7 @@
 #include "client/admin/admin.h"
 #include "client/approvals/approval.h"
 #include "policy/transfer.h"
+#include "private/mounts.h"
 #include "private/rights.h"
 #include "private/uses.h"
 
@@ -88,17 +89,29 @@ static bool needs_quorum(const struct pl_approval *a, struct pl_span principals)
            !(requester && covers_team(a, principals, requester));
 }
 
-/* The requester counts as one administrator. */
-static size_t missing_admins(const struct pl_approval *a, struct pl_span principals)
+/* No policy asks for approvals of a KV key's use, so such a request is for a value without its
+ * pass.
+ */
+static bool restores_kv_value(const struct pl_approval *a)
 {
-    if (!needs_quorum(a, principals))
-        return 0;
+    const struct pl_approval_info *info = pl_approval_about(a);
+    return a->team && strcmp(info->op, "unwrap") == 0 && pl_kv_is_key_name(info->key);
+}
+
+/* The requester counts as one administrator. */
+static size_t missing_for_quorum(const struct pl_approval *a)
+{
     const struct pl_roster_member *member = requesting_member(a);
     uint32_t admins = member ? member->admin_bit : 0;
     for (size_t i = 0; i < pl_approval_about(a)->signatures; i++)
         admins |= (member = signing_member(a, i)) ? member->admin_bit : 0;
     const size_t agreeing = (size_t)__builtin_popcount(admins);
     return agreeing < a->team->m.quorum ? (size_t)a->team->m.quorum - agreeing : 0;
+}
+
+static size_t missing_admins(const struct pl_approval *a, struct pl_span principals)
+{
+    return needs_quorum(a, principals) ? missing_for_quorum(a) : 0;
 }
 
 /* ---- Conditions, rules and guards ------------------------------------------------------------ */
@@ -219,6 +232,8 @@ static size_t missing_by_policy(const struct pl_approval *a)
     const struct pl_approval_target *target = pl_approval_target_at(a, 0);
     const struct pl_span policy = pl_span_of(target->policy);
     const char *op = pl_approval_about(a)->op;
+    if (restores_kv_value(a))
+        return missing_for_quorum(a);
     if (strcmp(op, "update_policy") == 0)
         return missing_to_update(a, policy, pl_span_of(target->next));
     if (strcmp(op, "replicate") == 0 || strcmp(op, "hand_over") == 0)
@@ -306,7 +321,7 @@ static bool awaits(const struct pl_approval *a, struct person person)
     const struct pl_span policy = pl_span_of(pl_approval_target_at(a, 0)->policy);
     const bool is_other_admin =
         person.member && person.member->admin_bit && person.member != requesting_member(a);
-    bool asked = false;
+    bool asked = is_other_admin && restores_kv_value(a);
     PL_EACH_ELEMENT(rule, pl_json_member(policy, "operations"))
         if (needs_approvals(a, policy, rule.value))
             asked |= is_asked(a, pl_json_member(rule.value, "when"), person) ||

@@ -44,7 +44,7 @@ static pl_err keep_value(struct pl_saved *s, const struct pl_value *v)
     pl_wr_bytes(&bytes, v->payload);
     *copy = *v;
     copy->plain = (struct pl_wr){0};
-    copy->body = copy->history = (struct pl_span){0};
+    copy->body = copy->history = copy->passes = (struct pl_span){0};
     copy->sets = pl_span(bytes.p, v->sets.n);
     copy->payload = pl_span(bytes.p + v->sets.n, v->payload.n);
     struct pl_value **kept = (struct pl_value **)pl_map_put(&s->values, key);

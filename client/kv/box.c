@@ -5,39 +5,67 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CONTEXT_BYTES = 32, BOX_MAX = PL_KV_VALUE_MAX + 2 * PL_KV_WRAPPED_MAX, BUCKET_DIGITS = 7 };
+enum { BOX_MAX = PL_KV_VALUE_MAX + 2 * PL_KV_WRAPPED_MAX, BUCKET_DIGITS = 7 };
 
 static const uint8_t iv[PL_GCM_IV_BYTES];
 
-/* Vaults log the context, so it names the path only to those who have the instance id. */
-static pl_err context_of(uint8_t out[static CONTEXT_BYTES], const struct pl_kv_entry *entry,
-                         const uint8_t id[static PL_KV_ID_BYTES])
+/* Vaults log the context's start, so that names the path only to those who have the instance id. */
+static pl_err context_of(struct pl_kv_unwrap *out, const struct pl_kv_entry *entry,
+                         const struct pl_kv_slot *slot)
 {
     const struct pl_span parts[] = {PL_LIT("pleiad kv context 1"), pl_span_str(entry->cell.name)};
-    PL_TRY(pl_hmac(entry->reg.crypto, out, PL_ARR(entry->reg.instance), parts, 2));
-    memcpy(out + CONTEXT_BYTES - PL_KV_ID_BYTES, id, PL_KV_ID_BYTES);
-    return PL_OK;
+    uint8_t path[PL_SHA256_BYTES];
+    struct pl_wr w = pl_wr_fixed(out->context, sizeof(out->context));
+    PL_TRY(pl_hmac(entry->reg.crypto, path, PL_ARR(entry->reg.instance), parts, 2));
+    pl_wr_bytes(&w, pl_span(path, PL_KV_CONTEXT_BYTES - PL_KV_ID_BYTES));
+    pl_wr_bytes(&w, PL_ARR(slot->sealed.id));
+    pl_wr_bytes(&w, slot->lock);
+    pl_wr_bytes(&w, slot->pass);
+    out->options = PL_HSM_OPTIONS(.context = {w.p, w.n});
+    return pl_wr_end(&w);
+}
+
+pl_err pl_kv_unwrap_of(struct pl_kv_unwrap *out, const struct pl_kv_entry *entry,
+                       const struct pl_kv_slot *slot)
+{
+    struct pl_rd r = pl_rd(slot->box);
+    const struct pl_span wrapped = pl_rd_vec(&r, PL_KV_WRAPPED_MAX);
+    PL_REQUIRE(!r.bad, RECORD_ALTERED);
+    out->call = (struct pl_hsm_call){
+        .op = PL_HSM_UNWRAP, .data = {wrapped.p, wrapped.n}, .options = &out->options};
+    return context_of(out, entry, slot);
 }
 
 /* ---- Encrypting ------------------------------------------------------------------------------ */
+
+static pl_err make_lock(struct pl_kv_boxing *b, struct pl_crypto *c)
+{
+    b->slot.lock = PL_ARR(b->lock);
+    b->slot.pass = PL_ARR(b->pass);
+    PL_TRY(pl_entropy(b->pass, sizeof(b->pass)));
+    return pl_kv_lock_for(b->lock, c, b->slot.pass);
+}
 
 pl_err pl_kv_box_start(struct pl_kv_boxing *b, const struct pl_kv_entry *entry,
                        struct pl_hsm_key *key, struct pl_span value)
 {
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AES_KEY_BYTES);
-    uint8_t context[CONTEXT_BYTES], *data_key = pl_wr_take(&secret, PL_AES_KEY_BYTES);
+    struct pl_kv_unwrap use;
+    uint8_t *data_key = pl_wr_take(&secret, PL_AES_KEY_BYTES);
     b->slot.sealed.method = PL_KV_WRAPPED;
     b->slot.key = pl_span_str(key->name);
     b->ciphertext = pl_wr_heap(value.n + PL_GCM_TAG_BYTES);
     uint8_t *sealed = pl_wr_take(&b->ciphertext, value.n + PL_GCM_TAG_BYTES);
     PL_REQUIRE(data_key && sealed, NO_MEMORY);
     PL_TRY(pl_entropy(data_key, PL_AES_KEY_BYTES));
-    PL_TRY(context_of(context, entry, b->slot.sealed.id));
-    PL_TRY(pl_gcm_seal(entry->reg.crypto, sealed, data_key, iv, PL_ARR(context), value));
+    if (pl_guarded_takes_locks(&entry->reg))
+        PL_TRY(make_lock(b, entry->reg.crypto));
+    PL_TRY(context_of(&use, entry, &b->slot));
+    PL_TRY(pl_gcm_seal(entry->reg.crypto, sealed, data_key, iv,
+                       pl_span(use.context, PL_KV_CONTEXT_BYTES), value));
     PL_TRY(pl_waiter_init(&b->waiter, key->hsm));
-    b->started = pl_hsm_wrap_start(key, data_key, PL_AES_KEY_BYTES,
-                                   &PL_HSM_OPTIONS(.context = {context, sizeof(context)}),
-                                   pl_waiter_wake, &b->waiter);
+    b->started = pl_hsm_wrap_start(key, data_key, PL_AES_KEY_BYTES, &use.options, pl_waiter_wake,
+                                   &b->waiter);
     return PL_OK;
 }
 
@@ -78,7 +106,8 @@ struct pl_kv_seen {
     char entry[PL_KV_ENTRY_NAME], policy[PL_POLICY_NAME + 1];
     uint8_t id[PL_KV_ID_BYTES];
     uint32_t version;
-    size_t key_n, wrapped_n;
+    uint8_t context[PL_KV_CONTEXT_WITH_PASS];
+    size_t context_n, key_n, wrapped_n;
     uint8_t bytes[]; /* the key's name, and then the wrapped data key */
 };
 
@@ -90,13 +119,18 @@ static struct pl_kv_seen **bucket_of(const struct pl_kv_entry *entry)
 
 static struct pl_kv_seen *seen_new(const struct pl_kv_entry *entry, const struct pl_kv_slot *slot)
 {
-    struct pl_rd r = pl_rd(slot->box);
-    const struct pl_span wrapped = pl_rd_vec(&r, PL_KV_WRAPPED_MAX);
+    struct pl_kv_unwrap use;
+    if (slot->sealed.parts || pl_kv_unwrap_of(&use, entry, slot) != PL_OK)
+        return NULL;
+    const struct pl_bytes wrapped = use.call.data;
     struct pl_kv_seen *s = wrapped.n ? malloc(sizeof(*s) + slot->key.n + wrapped.n) : NULL;
     if (!s)
         return NULL;
-    *s =
-        (struct pl_kv_seen){.version = slot->version, .key_n = slot->key.n, .wrapped_n = wrapped.n};
+    *s = (struct pl_kv_seen){.version = slot->version,
+                             .context_n = use.options.context.n,
+                             .key_n = slot->key.n,
+                             .wrapped_n = wrapped.n};
+    memcpy(s->context, use.context, s->context_n);
     memcpy(s->entry, entry->cell.name, sizeof(s->entry));
     memcpy(s->policy, entry->policy, sizeof(s->policy));
     memcpy(s->id, slot->sealed.id, sizeof(s->id));
@@ -135,15 +169,13 @@ pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t version)
 {
     struct pl_kv_seen *s PL_CLEANUP(pl_heap_cleanup) = recall(entry, version);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    uint8_t context[CONTEXT_BYTES];
     struct pl_waiter waiter;
     if (!s || pl_kv_key_open(&key, entry->kv, pl_span(s->bytes, s->key_n), s->policy) != PL_OK)
         return pl_kv_entry_read(entry);
-    PL_TRY(context_of(context, entry, s->id));
     PL_TRY(pl_waiter_init(&waiter, entry->hsm));
     const pl_err started = pl_hsm_unwrap_start(
         key, s->bytes + s->key_n, s->wrapped_n,
-        &PL_HSM_OPTIONS(.context = {context, sizeof(context)}), pl_waiter_wake, &waiter);
+        &PL_HSM_OPTIONS(.context = {s->context, s->context_n}), pl_waiter_wake, &waiter);
     const pl_err e = pl_kv_entry_read(entry);
     entry->data_key = pl_waiter_finish(&waiter, started);
     memcpy(entry->data_key_of, s->id, sizeof(s->id));
@@ -213,19 +245,21 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
 {
     struct pl_wr parts PL_CLEANUP(pl_wr_free) = pl_wr_heap(BOX_MAX);
     struct pl_hsm_result *unwrapped PL_CLEANUP(pl_result_cleanup) = NULL;
-    uint8_t context[CONTEXT_BYTES];
-    PL_TRY(context_of(context, entry, slot->sealed.id));
-    PL_TRY(slot->sealed.parts ? read_parts(&parts, entry, &slot->sealed) : PL_OK);
-    struct pl_rd r = pl_rd(slot->sealed.parts ? pl_wr_span(&parts) : slot->box);
-    const struct pl_span wrapped = pl_rd_vec(&r, PL_KV_WRAPPED_MAX);
+    struct pl_kv_slot whole = *slot;
+    struct pl_kv_unwrap use;
+    if (slot->sealed.parts) {
+        PL_TRY(read_parts(&parts, entry, &slot->sealed));
+        whole.box = pl_wr_span(&parts);
+    }
+    PL_TRY(pl_kv_unwrap_of(&use, entry, &whole));
+    struct pl_rd r = pl_rd(whole.box);
+    (void)pl_rd_vec(&r, PL_KV_WRAPPED_MAX);
     const struct pl_span sealed = pl_rd_bytes(&r, pl_rd_left(&r));
-    PL_REQUIRE(!r.bad && sealed.n > PL_GCM_TAG_BYTES, RECORD_ALTERED);
-    const struct pl_hsm_options options = PL_HSM_OPTIONS(.context = {context, sizeof(context)});
-    const struct pl_hsm_call call = {
-        .op = PL_HSM_UNWRAP, .data = {wrapped.p, wrapped.n}, .options = &options};
+    const struct pl_span context = pl_span(use.context, PL_KV_CONTEXT_BYTES);
+    PL_REQUIRE(sealed.n > PL_GCM_TAG_BYTES, RECORD_ALTERED);
     const struct pl_hsm_result *key = pl_kv_data_key(entry, slot);
     if (!key) {
-        const pl_err e = unwrap(&unwrapped, entry->kv, slot->key, policy, &call);
+        const pl_err e = unwrap(&unwrapped, entry->kv, slot->key, policy, &use.call);
         if (pl_err_code(e) == PL_E_RESTORE_LOST)
             return explain_lost_key(e, entry);
         PL_TRY(e);
@@ -233,8 +267,8 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
     }
     uint8_t *plain = pl_wr_take(out, sealed.n - PL_GCM_TAG_BYTES);
     PL_REQUIRE(plain, NO_MEMORY);
-    PL_REQUIRE(key->n == PL_AES_KEY_BYTES && pl_gcm_open(entry->reg.crypto, plain, key->bytes, iv,
-                                                         PL_ARR(context), sealed) == PL_OK,
+    PL_REQUIRE(key->n == PL_AES_KEY_BYTES &&
+                   pl_gcm_open(entry->reg.crypto, plain, key->bytes, iv, context, sealed) == PL_OK,
                RECORD_ALTERED);
     return PL_OK;
 }

@@ -31,7 +31,7 @@ struct change {
     struct pl_hsm_key *key;
     struct pl_kv_boxing value;
     pl_err wrapped;
-    bool is_plain, too_large; /* why a step has refused */
+    bool is_plain, too_large, lacks_lock; /* why a step has refused */
 };
 
 static void change_free(struct change *c)
@@ -107,6 +107,8 @@ static pl_err only_edit(void *arg, struct pl_kv_entry *e)
 static pl_err edit_with_value(struct change *c, struct pl_kv_entry *e)
 {
     struct pl_kv_slot slot = c->value.slot;
+    c->lacks_lock = !slot.lock.n && pl_guarded_takes_locks(&e->reg);
+    PL_REQUIRE(!c->lacks_lock, RECORD_ROSTER);
     e->adding = &slot.sealed;
     const pl_err error = only_edit(c, e);
     const bool added = !e->adding;
@@ -295,8 +297,9 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
     if (!kv->has_passed_gate)
         PL_TRY(pl_hsm_require_protected(kv->hsm));
     pl_err e = run(&c, MOUNT_AGE_MS);
-    if (c.wrapped != PL_OK) {
-        /* Nothing was written. The mount may have another key by now, or the key other members. */
+    if (c.wrapped != PL_OK || (c.lacks_lock && pl_err_code(e) == PL_E_RECORD_ROSTER)) {
+        /* Nothing was written. The mount may have another key by now, the key other members, or the
+         * team may have been upgraded. */
         pl_kv_key_forget(kv, c.key);
         e = run(&c, -1);
     }

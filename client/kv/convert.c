@@ -33,9 +33,11 @@ static void conversion_free(struct conversion *c)
     pl_kv_entry_free(c->written);
 }
 
-static bool is_due(const struct conversion *c, const struct pl_kv_slot *slot)
+static bool is_due(const struct conversion *c, const struct pl_kv_entry *entry,
+                   const struct pl_kv_slot *slot)
 {
-    return slot->version && (!pl_span_is(slot->key, c->key->name) ||
+    const bool lacks_lock = !slot->lock.n && pl_guarded_takes_locks(&entry->reg);
+    return slot->version && (lacks_lock || !pl_span_is(slot->key, c->key->name) ||
                              slot->key_version < pl_hsm_key_newest_version(c->key));
 }
 
@@ -103,7 +105,7 @@ static pl_err replace_values(void *arg, struct pl_kv_entry *entry)
         struct pl_kv_slot *slot = &entry->slots.at[i];
         if (slot->sealed.method == PL_KV_SPLIT)
             slot->until_s = 0;
-        if (!is_due(c, slot))
+        if (!is_due(c, entry, slot))
             continue;
         const struct pl_kv_slot *made = replacement(c, slot);
         PL_REQUIRE(made, NAME_UNKNOWN);
@@ -136,12 +138,15 @@ static pl_err attempt(bool *out_changed, struct conversion *c)
     PL_TRY(pl_kv_entry_read(e));
     if (e->cell.value.removed || (*e->policy && strcmp(e->policy, c->writer->as.name) != 0))
         return PL_OK;
-    bool due = !*e->policy;
+    bool due = !*e->policy || pl_kv_entry_awaits_locks(e);
     if (e->slots.n)
         qsort(e->slots.at, e->slots.n, sizeof(*e->slots.at), newest_first);
     PL_EACH_SLOT(slot, &e->slots) {
-        due |= is_due(c, slot);
-        PL_TRY(is_due(c, slot) && !replacement(c, slot) ? convert_value(c, slot) : PL_OK);
+        if (!is_due(c, e, slot))
+            continue;
+        due = true;
+        if (!replacement(c, slot))
+            PL_TRY(convert_value(c, slot));
     }
     if (due)
         PL_TRY(pl_kv_update(c->writer, e, (struct pl_kv_update){.step = replace_values, .arg = c}));

@@ -65,8 +65,8 @@ enum pl_kv_selection {
     PL_KV_SEGMENTS = 1,  /* what pl_kv_list() gives */
     PL_KV_PLAIN_PATHS,   /* that start with the filter */
     PL_KV_GUARDED_PATHS, /* likewise */
-    /* The names of guarded entries with announcements, and of parts that no entry has. The filter
-     * is their policy's name. */
+    /* The names of guarded entries that have announcements or await locks, and of parts that no
+     * entry has. The filter is their policy's name. */
     PL_KV_LEFTOVERS,
 };
 /* Brings the index up to date, and gives one item for each match, in ascending order. An agent

@@ -18,7 +18,7 @@ struct known {
     char name[NAME_SIZE]; /* first */
     uint8_t id[PL_VALUE_ID];
     char policy[PL_POLICY_NAME_SIZE];
-    bool removed, has_metadata, has_announcements;
+    bool removed, has_metadata, needs_tidying;
     char *path;                  /* NULL: it is a part, or unused */
     struct pl_kv_slots in_parts; /* the ids of the values that have guarded parts */
 };
@@ -32,7 +32,7 @@ struct view {
 
 struct pl_kv_index {
     struct view plain, guarded;
-    /* Only parts, and the entries that have parts or announcements. A record that was dropped may
+    /* Only parts, and the entries that have parts or need tidying. A record that was dropped may
      * stay in it, so it need not start again after each drop, but only now and then. */
     struct view large;
     unsigned large_updates;
@@ -90,10 +90,11 @@ static void update_free(struct update *u)
 static pl_err describe(struct known *k, const struct pl_kv_entry *e)
 {
     k->has_metadata = e->metadata.n > 0;
+    k->needs_tidying = pl_kv_entry_awaits_locks(e);
     k->path = strdup(e->path);
     PL_REQUIRE(k->path, NO_MEMORY);
     PL_EACH_SLOT(slot, &e->slots) {
-        k->has_announcements |= !slot->version;
+        k->needs_tidying |= !slot->version;
         if (slot->sealed.method == PL_KV_WRAPPED && slot->sealed.parts)
             PL_TRY(pl_kv_slots_add(&k->in_parts, (struct pl_kv_slot){.sealed = slot->sealed}));
     }
@@ -167,7 +168,7 @@ static pl_err take_listed(struct update *u, const struct pl_listed *listed)
         k->removed = listed->removed;
     }
     k = find(u->view, listed->name);
-    if (k && (k->removed || (only_large && k->path && !k->in_parts.n && !k->has_announcements)))
+    if (k && (k->removed || (only_large && k->path && !k->in_parts.n && !k->needs_tidying)))
         forget(u->view, listed->name);
     return PL_OK;
 }
@@ -238,7 +239,7 @@ static bool is_leftover(const struct pl_kv_index *index, const struct known *k)
     char name[PL_KV_ENTRY_NAME + 1];
     uint8_t id[PL_KV_ID_BYTES];
     if (pl_kv_part_id(id, k->name) != PL_OK)
-        return k->has_announcements;
+        return k->needs_tidying;
     snprintf(name, sizeof(name), "%.*s", PL_KV_ENTRY_NAME, k->name);
     const struct known *entry = find(&index->large, name);
     return !entry || !pl_kv_slots_find(&entry->in_parts, id);

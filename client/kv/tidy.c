@@ -1,4 +1,6 @@
-/* Freeing what removed paths, interrupted writes and conversions leave behind in new mounts. */
+/* Freeing what removed paths, interrupted writes and conversions leave behind in new mounts, and
+ * locking the values from before the team's upgrade. */
+#include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
 
 #include <string.h>
@@ -24,6 +26,20 @@ pl_err pl_kv_tidy_entry(const struct pl_kv_writer *w, struct pl_kv_entry *entry)
     return pl_kv_update(w, entry, (struct pl_kv_update){.step = forget, .arg = &destroyed});
 }
 
+/* Any write gives an entry without values the new format. */
+static pl_err add_locks(const struct pl_kv_writer *w, struct pl_kv_entry *entry)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct pl_kv_mount mount;
+    bool changed;
+    if (!pl_kv_entry_has_unlocked(entry))
+        return pl_kv_update(w, entry,
+                            (struct pl_kv_update){.step = forget, .arg = &(struct pl_kv_slots){}});
+    PL_TRY(pl_kv_mount_read(&mount, w->kv, entry->path));
+    PL_TRY(pl_kv_mount_key(&key, w, &mount));
+    return pl_kv_convert(&changed, w, key, entry->path);
+}
+
 /* A part was announced before it was listed, unless its path is being converted. */
 static pl_err tidy_record(const struct pl_kv_writer *w, const char *name)
 {
@@ -34,7 +50,7 @@ static pl_err tidy_record(const struct pl_kv_writer *w, const char *name)
     if (!*e->policy && !e->cell.value.removed)
         return PL_OK;
     if (pl_kv_part_id(id, name) != PL_OK)
-        return pl_kv_tidy_entry(w, e);
+        return pl_kv_entry_awaits_locks(e) ? add_locks(w, e) : pl_kv_tidy_entry(w, e);
     return pl_kv_slots_find(&e->slots, id) ? PL_OK : pl_kv_part_write(w, e, name, PL_LIT(""));
 }
 
@@ -55,7 +71,7 @@ static pl_err tidy(const struct pl_kv_writer *w)
     return first;
 }
 
-pl_err pl_kv_tidy(struct pl_kv *kv)
+static pl_err tidy_as_writer(struct pl_kv *kv)
 {
     struct pl_kv_writer w = {0};
     pl_hsm_enter();
@@ -67,4 +83,13 @@ pl_err pl_kv_tidy(struct pl_kv *kv)
     const pl_err e = tidy(&w);
     pthread_mutex_unlock(&kv->tidying);
     return e;
+}
+
+pl_err pl_kv_tidy(struct pl_kv *kv)
+{
+    const pl_err e = tidy_as_writer(kv);
+    if (pl_err_code(e) != PL_E_RECORD_ROSTER)
+        return e;
+    pl_hsm_refresh_now(kv->hsm); /* an idle agent has missed a change of the team */
+    return tidy_as_writer(kv);
 }

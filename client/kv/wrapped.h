@@ -7,6 +7,7 @@
 #define PL_CLIENT_KV_WRAPPED_H
 
 #include "client/kv/kv.h"
+#include "vault/records/kv_lock.h"
 
 enum { PL_KV_INLINE_BYTES = 32 * 1024, PL_KV_PART_BYTES = 64 * 1024, PL_KV_WRAPPED_MAX = 8192 };
 enum { PL_KV_PREFIX_SIZE = PL_HSM_NAME_MAX - 16 };
@@ -81,7 +82,8 @@ void pl_kv_key_forget(struct pl_kv *kv, const struct pl_hsm_key *key);
 
 /* A value on its way into a box. */
 struct pl_kv_boxing {
-    struct pl_kv_slot slot; /* the caller sets its id; it borrows from `box` and the key */
+    struct pl_kv_slot slot; /* the caller sets its id; it borrows from the rest and the key */
+    uint8_t lock[PL_KV_LOCK_BYTES], pass[PL_KV_PASS_BYTES];
     struct pl_wr box, ciphertext;
     struct pl_waiter waiter;
     pl_err started; /* NULL unless the vaults are being asked */
@@ -93,7 +95,17 @@ PL_CHECKED pl_err pl_kv_box_start(struct pl_kv_boxing *b, const struct pl_kv_ent
 PL_CHECKED pl_err pl_kv_box_finish(struct pl_kv_boxing *b);
 void pl_kv_box_use_parts(struct pl_kv_boxing *b); /* changes the slot accordingly */
 void pl_kv_boxing_free(struct pl_kv_boxing *b);
-/* Appends the value of a slot under the policy with this name. NAME_UNKNOWN if a part is gone. */
+/* The call that unwraps a slot's data key. It borrows from this struct and from the box. */
+struct pl_kv_unwrap {
+    struct pl_hsm_call call;
+    struct pl_hsm_options options;
+    uint8_t context[PL_KV_CONTEXT_WITH_PASS];
+};
+/* The whole box must be in the slot. RECORD_ALTERED. */
+PL_CHECKED pl_err pl_kv_unwrap_of(struct pl_kv_unwrap *out, const struct pl_kv_entry *entry,
+                                  const struct pl_kv_slot *slot);
+/* Appends the value of a slot under the policy with this name. NAME_UNKNOWN if a part is gone;
+ * TEAM_ROLE if the vaults want the quorum's approval. */
 PL_CHECKED pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
                               const struct pl_kv_slot *slot, const char *policy);
 

@@ -141,6 +141,8 @@ pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry
 struct attempts {
     struct pl_kv_entry *entry;
     struct pl_kv_update update;
+    struct pl_edit edit;
+    struct pl_wr passes;                    /* behind edit.passes */
     struct pl_value base[PL_EDIT_ATTEMPTS]; /* what each has edited */
     unsigned last;
     struct pl_kv_slots in_parts; /* the values of the last base that have parts */
@@ -151,6 +153,7 @@ static void attempts_free(struct attempts *a)
     for (size_t i = 0; i < PL_EDIT_ATTEMPTS; i++)
         pl_value_free(&a->base[i]);
     free(a->in_parts.at);
+    pl_wr_free(&a->passes);
 }
 
 static pl_err run_step(struct attempts *a, unsigned attempt)
@@ -170,32 +173,44 @@ static pl_err apply(void *arg, struct pl_wr *out, const struct pl_value *now, un
     struct attempts *a = arg;
     struct pl_value *base = &a->base[attempt];
     pl_value_free(base);
-    *base = (struct pl_value){.removed = now->removed, .plain = pl_wr_heap(now->payload.n)};
+    *base = (struct pl_value){.removed = now->removed,
+                              .plain = pl_wr_heap(now->payload.n + now->passes.n)};
     memcpy(base->name, now->name, sizeof(base->name));
     memcpy(base->policy, now->policy, sizeof(base->policy));
     pl_wr_bytes(&base->plain, now->payload);
+    pl_wr_bytes(&base->plain, now->passes);
     PL_TRY(pl_wr_end(&base->plain));
-    base->payload = pl_wr_span(&base->plain);
+    struct pl_rd copy = pl_rd(pl_wr_span(&base->plain));
+    base->payload = pl_rd_bytes(&copy, now->payload.n);
+    base->passes = pl_rd_bytes(&copy, now->passes.n);
     PL_TRY(run_step(a, attempt));
+    a->passes.n = 0;
+    pl_kv_entry_write_passes(&a->passes, a->entry);
+    PL_TRY(pl_wr_end(&a->passes));
+    a->edit.passes = pl_wr_span(&a->passes);
+    a->edit.has_unlocked = pl_kv_entry_has_unlocked(a->entry);
+    a->entry->takes_locks |= a->passes.n || pl_guarded_takes_locks(&a->entry->reg);
     return pl_kv_entry_write_guarded(out, a->entry);
 }
 
 pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
                     struct pl_kv_update update)
 {
-    struct attempts a PL_CLEANUP(attempts_free) = {.entry = entry, .update = update};
-    struct pl_edit edit = {.writer = w->as,
-                           .path = entry->path,
-                           .meanwhile = update.meanwhile,
-                           .apply = apply,
-                           .arg = &a};
+    struct attempts a PL_CLEANUP(attempts_free) = {
+        .entry = entry, .update = update, .passes = pl_wr_heap(PL_LIMIT_RECORD_BYTES)};
+    a.edit = (struct pl_edit){.writer = w->as,
+                              .path = entry->path,
+                              .meanwhile = update.meanwhile,
+                              .apply = apply,
+                              .arg = &a};
     pthread_mutex_t *lock = pl_kv_lock_of(entry);
     pthread_mutex_lock(lock);
-    const pl_err e = pl_guarded_edit(&entry->reg, &entry->cell, &edit);
+    const pl_err e = pl_guarded_edit(&entry->reg, &entry->cell, &a.edit);
     pthread_mutex_unlock(lock);
     PL_TRY(e);
     /* The caller keeps the result of the last call, so that must be the one that took effect. */
-    PL_REQUIRE(edit.effective == a.last || run_step(&a, edit.effective) == PL_OK, RECORD_OUTCOME);
+    PL_REQUIRE(a.edit.effective == a.last || run_step(&a, a.edit.effective) == PL_OK,
+               RECORD_OUTCOME);
     PL_TRY(pl_kv_entry_parse(entry, &entry->cell.value));
     PL_EACH_SLOT(slot, &a.in_parts)
         if (!pl_kv_slots_find(&entry->slots, slot->sealed.id)) /* or else pl_kv_tidy() does it */

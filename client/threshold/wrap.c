@@ -2,6 +2,8 @@
  * of the data key. A member's number is its position in the verified descriptor. */
 #include "client/threshold/call.h"
 #include "key/type.h"
+#include "private/mounts.h"
+#include "vault/records/kv_lock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +22,8 @@ static pl_err new_job(struct pl_blob_job **out, const struct pl_hsm_key *key,
 {
     struct pl_blob_job *job = *out = calloc(1, sizeof(*job));
     PL_REQUIRE(job, NO_MEMORY);
-    job->binding.context = use->context;
+    job->binding.context =
+        pl_kv_is_key_name(key->name) ? pl_kv_without_pass(use->context) : use->context;
     return pl_subkey_layout(&job->layout, key->threshold, (unsigned)key->replicas + key->vacancies);
 }
 

@@ -5,6 +5,7 @@
 #include "vault/data_owner.h"
 #include "vault/holds/numbered.h"
 #include "vault/records/kv_key.h"
+#include "vault/records/kv_lock.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/team/reserved.h"
@@ -214,6 +215,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
     PL_TRY(pl_customer_check_request(v, t));
     PL_TRY(t->unfit);
     PL_TRY(pl_reserved_check(t));
+    PL_TRY(pl_kv_check_unwrap(v, t));
     if (t->call.op == PL_OP_WRAP && !t->record->birth.typed.threshold)
         PL_TRY(check_wraps(t));
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)

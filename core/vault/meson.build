@@ -15,7 +15,7 @@ lib_vault = static_library('pl_vault', 'backup.c', 'boot.c', 'change.c', 'code.c
   'ops/random.c', 'ops/receive.c', 'ops/replicas.c', 'ops/sign.c', 'ops/ticket.c', 'ops/transfer.c', 'ops/use.c',
   'ops/wrap.c', 'rebuild/cards.c', 'rebuild/descriptor.c', 'rebuild/masks.c', 'rebuild/offers.c', 'rebuild/steps.c', 'rebuild/target.c',
   'records/guarded.c', 'records/guarded_batch.c', 'records/guarded_proofs.c', 'records/guarded_votes.c',
-  'records/kv_freeze.c', 'records/kv_key.c', 'records/logged_values.c',
+  'records/kv_freeze.c', 'records/kv_key.c', 'records/kv_lock.c', 'records/logged_values.c',
   'records/register.c', 'records/register_caller.c', 'records/register_pin.c', 'records/register_state.c',
   'team/application.c', 'team/auditable.c', 'team/generation.c', 'team/holdings.c', 'team/lines.c', 'team/maintainer.c',
   'team/policy_voucher.c', 'team/reserved.c', 'team/retired.c', 'team/signer.c', 'team/survivor.c', 'team/team.c',

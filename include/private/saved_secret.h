@@ -16,11 +16,15 @@ struct pl_saved_query {
     const char *path;
     uint32_t version; /* 0: any */
     uint32_t earlier; /* so many of the last values with that version are passed over */
+    /* Runs the unwrap if the vaults want the quorum's approval, as pl_use_with_quorum() does. */
+    pl_err (*with_quorum)(struct pl_hsm_result **out, struct pl_hsm_key *key,
+                          const struct pl_hsm_call *call);
 };
 
 /* Finds the path's last value in the folder's backups and replaced values, and has the vaults
- * unwrap it. They decide and log that like any read. Values of another policy than that of `kv` are
- * passed over. Free a zeroed *out in any case. Blocks.
+ * unwrap it. They decide and log that like any read, but need the quorum unless the secret still
+ * has that value. Values of another policy than that of `kv` are passed over. Free a zeroed *out in
+ * any case. Blocks.
  *
  * NAME_UNKNOWN, RECORD_WRITER, ROSTER_TEAM, FILE_*, the vaults' refusal, and BACKUP_* for a damaged
  * file, which might have had a newer value. */

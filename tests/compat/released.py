@@ -157,6 +157,7 @@ class Commands:
                               env=self.env, stdout=subprocess.PIPE) as process:
             try:
                 process.stdout.readline()
+                call.send_signal = process.send_signal
                 yield call
             finally:
                 process.terminate()

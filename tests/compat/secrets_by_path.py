@@ -7,6 +7,7 @@
 import glob
 import json
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -121,6 +122,19 @@ def value_records():
     return glob.glob(f.path("home/keys/kv-*.key"))
 
 
+def written_paths():
+    lines = f.run("audit", "read", "--all", "--json").stdout.splitlines()
+    return {act.get("path") for act in map(json.loads, lines) if act.get("kind") == "SECRET"}
+
+
+def await_locks(call):
+    call.send_signal(signal.SIGHUP)
+    ok("the agent writes every record again, so that its values are locked",
+       until(lambda: {"secret/", "secret/app/db", "old/", "old/note"} <= written_paths()), written_paths())
+    ok("which leaves nothing to a migration",
+       json.loads(f.must("kv", "migrate", "secret", "--json").stdout)["changed"] == 0)
+
+
 def test():
     f.must("dev", "up")
     with f.agent(*AGENT) as call:
@@ -128,7 +142,9 @@ def test():
         refuse_changes("pleiad team upgrade")
         f.must("team", "upgrade")
         time.sleep(FOLLOW_S)
-        if not NEW:
+        if NEW:
+            await_locks(call)
+        else:
             migrate(call)
             replace_by_hand(call)
         ok("they still are", is_unchanged(call))

@@ -116,3 +116,14 @@ class Records:
                 file.write(contents)
             self.run('put', name, path)
             os.unlink(path)
+
+
+def restore_secret(team, who, *args):
+    """Runs `pleiad kv restore`, and again after two administrators have approved its request, if it leaves one."""
+    done = team.at(who, 'kv', 'restore', *args)
+    found = CODE.search(done.stderr)
+    if not found:
+        return done
+    for admin in team.admins[:2]:
+        team.does(admin, 'approve', id_of(team, admin, found[1]), '--yes')
+    return team.at(who, 'kv', 'restore', *args)

@@ -3,7 +3,8 @@ import json
 import re
 
 from harness.listed_app import ListedApp
-from harness.reference import ANCHOR, APP, Build, Failed, policy, read, write
+from harness.reference import ANCHOR, APP, Build, Failed, policy, read, said, write
+from harness.waiting import restore_secret
 from judge import is_final
 from listed_things import APPLICATION, STEADY, GivenSecret
 from things import (ApplicationKey, Attested, Cipher, DataOwnersKey, Key, KvMount, Secret, ThresholdCipher,
@@ -267,8 +268,10 @@ class KvValues(KvMount):
 
     def restore_value(self, value, backups, *options):
         """Returns the version under which the value has come back."""
-        self.team.does(self.reader, 'kv', 'restore', self.label, '--version', str(value[1]), '--from', backups,
-                       *options)
+        done = restore_secret(self.team, self.reader, self.label, '--version', str(value[1]), '--from', backups,
+                              *options)
+        if done.returncode:
+            raise Failed(done.returncode, f'{self.reader}: kv restore {self.label}\n{said(done)}', self.reader)
         found = self.team.request(self.reader, 'GET', self.route)
         if found['data'] != value[0]:
             raise Failed(1, f'`kv restore --version {value[1]}` gives {found["data"]} instead of {value[0]}')

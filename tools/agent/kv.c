@@ -2,6 +2,7 @@
 #include "daemons/agent/kv/kv.h"
 #include "base/message.h"
 #include "private/cleanup.h"
+#include "private/quorum_use.h"
 #include "private/saved_secret.h"
 #include "private/secrets.h"
 #include "tools/agent/command.h"
@@ -36,9 +37,9 @@ static void command_free(struct command *c)
 static int fail(const struct tool *t, const char *path, pl_err e, const char *detail)
 {
     static const enum pl_code general[] = {
-        PL_E_CALL_ARGUMENT,   PL_E_KEYS_SOME,     PL_E_NAME_UNKNOWN,
-        PL_E_POLICY_UNUSABLE, PL_E_RECORD_DENIED, PL_E_RECORD_WRITER,
-        PL_E_STATE,           PL_E_TEAM_CONSENT,  PL_E_RESTORE_LOST};
+        PL_E_CALL_ARGUMENT, PL_E_KEYS_SOME,     PL_E_NAME_UNKNOWN, PL_E_POLICY_UNUSABLE,
+        PL_E_RECORD_DENIED, PL_E_RECORD_WRITER, PL_E_STATE,        PL_E_TEAM_CONSENT,
+        PL_E_RESTORE_LOST,  PL_E_TEAM_ROLE};
     for (size_t i = 0; i < sizeof(general) / sizeof(*general); i++) {
         if (general[i] != pl_err_code(e) || !*detail || pl_detail_names_vault(detail))
             continue;
@@ -383,7 +384,8 @@ static pl_err restore(struct command *c)
     const struct pl_saved_query query = {.folder = tool_text(c->t, "from"),
                                          .path = c->x.path,
                                          .version = (uint32_t)tool_number(c->t, "version", 0),
-                                         .earlier = (uint32_t)tool_number(c->t, "earlier", 0)};
+                                         .earlier = (uint32_t)tool_number(c->t, "earlier", 0),
+                                         .with_quorum = pl_use_with_quorum};
     PL_TRY(agent_sdk(pl_saved_secret_read(&found, c->x.store, &query)));
     PL_TRY(kv_secret_parse(&saved, found.entry));
     c->x.restores = true;

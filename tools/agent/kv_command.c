@@ -54,7 +54,7 @@ static const struct tool_opt put_opts[] = {
 static const struct tool_opt delete_opts[] = {
     {.name = "all",
      .arg = TOOL_FLAG,
-     .help = "remove all its versions and its metadata; only a backup brings them back"},
+     .help = "remove all its versions and its metadata; only the quorum can bring them back"},
     POLICY_OPT,
     DEADLINE_OPT,
     TOOL_HOME_OPT,

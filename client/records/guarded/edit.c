@@ -5,6 +5,8 @@
  * attempt that is not among them is ruled out by committing any value under a higher ballot. */
 #include "client/records/guarded/internal.h"
 #include "client/records/kinds/kv_label.h"
+#include "client/vault_list/team.h"
+#include "policy/team/annex.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -43,6 +45,22 @@ static bool may_be_forgotten(const struct editor *ed, const struct pl_changes *c
                                 pl_ballot_compare(c->dropped, ed->first) >= 0);
 }
 
+bool pl_guarded_takes_locks(const struct pl_register *reg)
+{
+    return reg->anchor && pl_roster_is_upgraded(pl_anchor_roster(reg->anchor));
+}
+
+static void describe_locks(struct pl_value *next, const struct pl_edit *edit,
+                           const struct pl_register *reg)
+{
+    if (!next->removed) {
+        next->passes = edit->passes;
+        next->locks = edit->has_unlocked ? PL_LOCKS_MIXED : PL_LOCKS_ALL;
+    }
+    if (!next->passes.n && !pl_guarded_takes_locks(reg))
+        next->locks = PL_LOCKS_NONE;
+}
+
 static pl_err store(struct editor *ed, struct pl_proposal *p, struct pl_span payload,
                     const uint8_t id[static PL_CHANGE_ID])
 {
@@ -58,6 +76,7 @@ static pl_err store(struct editor *ed, struct pl_proposal *p, struct pl_span pay
     c.count++;
     memcpy(next.name, p->cell->name, sizeof(next.name));
     snprintf(next.policy, sizeof(next.policy), "%s", p->writer->name);
+    describe_locks(&next, ed->edit, p->reg);
     PL_TRY(pl_guarded_seal(&body, p->reg, &next, &c));
     next.body = pl_wr_span(&body);
     /* If only some vaults refused it for want of room, the outcome would be unknown. */

@@ -30,6 +30,9 @@ struct pl_writer {
 PL_CHECKED pl_err pl_guarded_read(struct pl_register *reg, struct pl_cell *cell,
                                   const struct pl_meanwhile *meanwhile);
 
+/* Whether the team locks its new KV values; see vault/records/kv_lock.h. */
+bool pl_guarded_takes_locks(const struct pl_register *reg);
+
 struct pl_edit {
     struct pl_writer writer;
     const char *path;              /* of the secret, for auditors; NULL or empty: not known */
@@ -43,6 +46,10 @@ struct pl_edit {
     pl_err (*apply)(void *arg, struct pl_wr *out_next, const struct pl_value *now,
                     unsigned attempt);
     void *arg;
+    /* `apply` sets these for its payload: the passes, which must stay valid until its next call,
+     * and whether a value has no lock. */
+    struct pl_span passes;
+    bool has_unlocked;
     /* Set on success: the attempt that took effect, below PL_EDIT_ATTEMPTS. It need not be the
      * last, so keep the result of each. */
     unsigned effective;

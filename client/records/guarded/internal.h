@@ -21,7 +21,7 @@ bool pl_value_follows(const struct pl_value *v, const uint8_t change[static PL_C
 
 PL_CHECKED pl_err pl_guarded_id(uint8_t out[static 32], const struct pl_register *reg,
                                 const char *name);
-/* Encrypts the name, policy, removal and payload of `v` as a body. Free *out in any case.
+/* Encrypts the name, policy, removal, payload and passes of `v` as a body. Free *out in any case.
  * RECORD_SIZE. */
 PL_CHECKED pl_err pl_guarded_seal(struct pl_wr *out, const struct pl_register *reg,
                                   const struct pl_value *v, const struct pl_changes *changes);
@@ -33,6 +33,10 @@ PL_CHECKED pl_err pl_guarded_encode(struct pl_wr *out, const struct pl_register 
 PL_CHECKED pl_err pl_guarded_open(struct pl_value *out, struct pl_vote *out_vote,
                                   bool *out_authentic, const struct pl_register *reg,
                                   const struct pl_api_record_slot *slot);
+/* The same for a value from a vault's log, which has no passes. */
+PL_CHECKED pl_err pl_guarded_open_logged(struct pl_value *out, bool *out_authentic,
+                                         const struct pl_register *reg,
+                                         const struct pl_api_record_slot *slot);
 /* What the vault had stored of such a value; empty for one that is not guarded. */
 struct pl_span pl_guarded_stored(const struct pl_value *v);
 

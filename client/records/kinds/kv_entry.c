@@ -9,15 +9,19 @@
  *     i64 time of the last value, u8 state of the mount, and unless that is 0 {vec key, vec policy}
  *
  * and each wrapped value with a number is followed by {vec key, u16 key version, vec box}. That key
- * is empty if it is the previous value's. */
+ * is empty if it is the previous value's.
+ *
+ * Format 3 adds a vec with the lock to each such value. The record's passes are in the order of the
+ * locks, outside the payload. */
 #include "client/records/kinds/kv_entry.h"
+#include "vault/records/kv_lock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-enum { FORMAT = 1, FORMAT_GUARDED = 2, ABANDONED_S = 300, REREADS = 3 };
+enum { FORMAT = 1, FORMAT_GUARDED = 2, FORMAT_LOCKS = 3, ABANDONED_S = 300, REREADS = 3 };
 
 /* ---- Slots ----------------------------------------------------------------------------------- */
 
@@ -75,6 +79,21 @@ const struct pl_kv_slot *pl_kv_slot_of(const struct pl_kv_entry *e, uint32_t ver
         if (version && slot->version == version)
             return slot;
     return NULL;
+}
+
+bool pl_kv_entry_has_unlocked(const struct pl_kv_entry *e)
+{
+    PL_EACH_SLOT(slot, &e->slots)
+        if (slot->version && !slot->lock.n)
+            return true;
+    return false;
+}
+
+bool pl_kv_entry_awaits_locks(const struct pl_kv_entry *e)
+{
+    const bool is_guarded = *e->policy && (e->metadata.n || e->slots.n || e->mount.state);
+    return is_guarded && (!e->takes_locks || pl_kv_entry_has_unlocked(e)) &&
+           pl_guarded_takes_locks(&e->reg);
 }
 
 /* ---- An entry in memory ---------------------------------------------------------------------- */
@@ -136,7 +155,18 @@ pl_err pl_kv_set_metadata(struct pl_kv_entry *entry, struct pl_bytes metadata)
 
 /* ---- The record ------------------------------------------------------------------------------ */
 
-static pl_err parse_slots(struct pl_kv_entry *e, struct pl_rd *r)
+static pl_err parse_lock(struct pl_kv_slot *slot, struct pl_rd *r, struct pl_rd *passes)
+{
+    slot->lock = pl_rd_vec(r, PL_KV_LOCK_BYTES);
+    if (!slot->lock.n)
+        return PL_OK;
+    PL_REQUIRE(slot->lock.n == PL_KV_LOCK_BYTES, RECORD_ALTERED);
+    if (pl_rd_left(passes) >= PL_KV_PASS_BYTES)
+        slot->pass = pl_rd_bytes(passes, PL_KV_PASS_BYTES);
+    return PL_OK;
+}
+
+static pl_err parse_slots(struct pl_kv_entry *e, struct pl_rd *r, struct pl_rd passes)
 {
     struct pl_span key = {0};
     while (pl_rd_left(r)) {
@@ -152,6 +182,8 @@ static pl_err parse_slots(struct pl_kv_entry *e, struct pl_rd *r)
             slot.box = pl_rd_vec(r, PL_LIMIT_RECORD_BYTES);
             PL_REQUIRE(key.n && slot.sealed.method == PL_KV_WRAPPED, RECORD_ALTERED);
         }
+        if (e->takes_locks && slot.version)
+            PL_TRY(parse_lock(&slot, r, &passes));
         PL_TRY(pl_kv_slots_add(&e->slots, slot));
     }
     PL_REQUIRE(!r->bad, RECORD_ALTERED);
@@ -171,12 +203,18 @@ static pl_err parse_guarded(struct pl_kv_entry *e, struct pl_rd *r)
     return PL_OK;
 }
 
+static uint8_t guarded_format(const struct pl_kv_entry *e)
+{
+    return e->takes_locks ? FORMAT_LOCKS : FORMAT_GUARDED;
+}
+
 pl_err pl_kv_entry_parse(struct pl_kv_entry *e, const struct pl_value *v)
 {
     char name[PL_HSM_NAME_MAX + 1];
     struct pl_rd r = pl_rd(v->payload);
     e->metadata.n = e->slots.n = 0;
     e->added_s = 0;
+    e->takes_locks = false;
     e->mount = (struct pl_kv_mount_terms){0};
     memcpy(e->policy, v->policy, sizeof(e->policy));
     if (v->removed)
@@ -184,7 +222,8 @@ pl_err pl_kv_entry_parse(struct pl_kv_entry *e, const struct pl_value *v)
     const uint8_t format = pl_rd_u8(&r);
     const struct pl_span path = pl_rd_vec(&r, PL_KV_PATH_MAX);
     const struct pl_span metadata = pl_rd_vec(&r, PL_KV_METADATA_MAX);
-    PL_REQUIRE(format == (*e->policy ? FORMAT_GUARDED : FORMAT), RECORD_ALTERED);
+    e->takes_locks = format == FORMAT_LOCKS;
+    PL_REQUIRE(format == (*e->policy ? guarded_format(e) : FORMAT), RECORD_ALTERED);
     PL_TRY(*e->policy ? parse_guarded(e, &r) : PL_OK);
     PL_REQUIRE(!r.bad && path.n && !memchr(path.p, 0, path.n), RECORD_ALTERED);
     PL_TRY(pl_kv_entry_name(name, e->reg.crypto, path));
@@ -192,7 +231,7 @@ pl_err pl_kv_entry_parse(struct pl_kv_entry *e, const struct pl_value *v)
     memcpy(e->path, path.p, path.n);
     e->path[path.n] = '\0';
     PL_TRY(pl_kv_set_metadata(e, (struct pl_bytes){metadata.p, metadata.n}));
-    return parse_slots(e, &r);
+    return parse_slots(e, &r, pl_rd(v->passes));
 }
 
 static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e, uint8_t format)
@@ -201,7 +240,7 @@ static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e, uint
     pl_wr_u8(out, format);
     pl_wr_vec(out, pl_span_str(e->path));
     pl_wr_vec(out, pl_wr_span(&e->metadata));
-    if (format == FORMAT_GUARDED) {
+    if (format != FORMAT) {
         pl_wr_be64(out, (uint64_t)e->added_s);
         pl_wr_u8(out, (uint8_t)e->mount.state);
     }
@@ -222,6 +261,8 @@ static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e, uint
         pl_wr_vec(out, pl_span_eq(slot->key, key) ? PL_LIT("") : slot->key);
         pl_wr_be16(out, slot->key_version);
         pl_wr_vec(out, slot->box);
+        if (format == FORMAT_LOCKS)
+            pl_wr_vec(out, slot->lock);
         key = slot->key;
     }
     PL_REQUIRE(pl_wr_end(out) == PL_OK, RECORD_SIZE);
@@ -231,12 +272,23 @@ static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e, uint
 pl_err pl_kv_entry_write_guarded(struct pl_wr *out, const struct pl_kv_entry *e)
 {
     const bool used = e->metadata.n || e->slots.n || e->mount.state;
-    return used ? write_payload(out, e, FORMAT_GUARDED) : PL_OK;
+    return used ? write_payload(out, e, guarded_format(e)) : PL_OK;
+}
+
+/* A dishonest writer may have left a pass out. Zeros then keep the others in their places. */
+void pl_kv_entry_write_passes(struct pl_wr *out, const struct pl_kv_entry *e)
+{
+    PL_EACH_SLOT(slot, &e->slots) {
+        if (!slot->version || !slot->lock.n)
+            continue;
+        pl_wr_bytes(out, slot->pass);
+        pl_wr_zeros(out, PL_KV_PASS_BYTES - slot->pass.n);
+    }
 }
 
 pl_err pl_kv_entry_write_as_read(struct pl_wr *out, const struct pl_kv_entry *e)
 {
-    return write_payload(out, e, *e->policy ? FORMAT_GUARDED : FORMAT);
+    return write_payload(out, e, *e->policy ? guarded_format(e) : FORMAT);
 }
 
 static pl_err read_newest(struct pl_kv_entry *e)

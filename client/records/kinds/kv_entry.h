@@ -22,6 +22,9 @@ struct pl_kv_slot {
     /* Only of a wrapped value that has a number. They borrow from the record's value. */
     uint16_t key_version;
     struct pl_span key, box; /* the key's name; see client/kv/wrapped.h */
+    /* See vault/records/kv_lock.h. Only a live record has the pass, and an old value has neither.
+     */
+    struct pl_span lock, pass;
 };
 
 struct pl_kv_slots {
@@ -51,6 +54,7 @@ struct pl_kv_entry {
 
     /* Only of a guarded record. */
     char policy[PL_POLICY_NAME_SIZE];
+    bool takes_locks;               /* it has the format for those */
     int64_t added_s;                /* when it last got a value, by its writer's clock */
     struct pl_kv_mount_terms mount; /* only of the path MOUNT/ */
 
@@ -87,6 +91,11 @@ uint64_t pl_kv_created_us(const struct pl_kv_entry *e);
 
 /* Appends the payload of its guarded record, which is empty for an unused path. RECORD_SIZE. */
 PL_CHECKED pl_err pl_kv_entry_write_guarded(struct pl_wr *out, const struct pl_kv_entry *e);
+/* Appends the passes that go with that payload. */
+void pl_kv_entry_write_passes(struct pl_wr *out, const struct pl_kv_entry *e);
+bool pl_kv_entry_has_unlocked(const struct pl_kv_entry *e); /* a value */
+/* Whether the team locks its values, and this guarded entry has to be converted for that. */
+bool pl_kv_entry_awaits_locks(const struct pl_kv_entry *e);
 /* Appends its payload in the format of the record that was parsed. RECORD_SIZE. */
 PL_CHECKED pl_err pl_kv_entry_write_as_read(struct pl_wr *out, const struct pl_kv_entry *e);
 PL_CHECKED pl_err pl_kv_entry_announce(struct pl_kv_entry *e, const struct pl_sealed *s);

@@ -93,6 +93,8 @@ struct pl_value {
     /* Set only in a guarded value; see guarded.h. */
     char policy[PL_POLICY_NAME_SIZE];
     struct pl_span body, history;
+    enum pl_record_locks locks;
+    struct pl_span passes; /* they must reach no file; see vault/records/kv_lock.h */
 };
 void pl_value_free(struct pl_value *v);
 

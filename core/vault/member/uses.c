@@ -2,6 +2,7 @@
 #include "threshold/agree.h"
 #include "threshold/frost.h"
 #include "vault/member/ceremony.h"
+#include "vault/records/kv_key.h"
 
 #include <string.h>
 
@@ -281,7 +282,8 @@ static pl_err process_parts(struct use_run *u, const struct pl_api_use *item,
                             struct pl_api_used *out)
 {
     const struct use_member_state *m = u->turn->use.member;
-    struct pl_subkey_binding binding = {.version = u->version, .context = item->context};
+    struct pl_subkey_binding binding = {.version = u->version,
+                                        .context = pl_use_associated_data(u->record, item)};
     struct pl_rd in = pl_rd(item->parts);
     struct pl_span room;
     PL_REQUIRE(m->subkeys, KEY_TYPE_OP);

@@ -160,7 +160,7 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
         s->logged.has_operation = t->use.item[i].has_operation;
         memcpy(s->logged.operation, t->use.item[i].operation, sizeof(s->logged.operation));
         if (pl_is_kv_key(t->record))
-            PL_TRY(pl_kv_key_log(&s->logged, env->crypto, t->use.item[i].context));
+            PL_TRY(pl_kv_key_prepare_use(s, env->crypto, t->use.item[i].context));
         else if (kind->logs_input)
             PL_TRY(pl_use_input_sha256(env->crypto, s->logged.input, &t->use.item[i]));
     }

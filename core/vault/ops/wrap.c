@@ -2,12 +2,14 @@
  * Its public bytes are the handle of its key-encryption key, and its secret is the blob and the
  * context as vectors. */
 #include "vault/ops/ops.h"
+#include "vault/records/kv_key.h"
 
 #include <string.h>
 
 static struct pl_blob_binding binding_of(const struct use_run *u, const struct pl_api_use *item)
 {
-    return (struct pl_blob_binding){u->record->birth.key_id, u->version, item->context};
+    return (struct pl_blob_binding){u->record->birth.key_id, u->version,
+                                    pl_use_associated_data(u->record, item)};
 }
 
 static pl_err check_wrap(const struct pl_api_use *item)

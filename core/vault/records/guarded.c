@@ -1,5 +1,6 @@
 /* The acceptor of guarded records. The rules are in guarded.h. */
 #include "vault/team/auditable.h"
+#include "vault/records/kv_lock.h"
 #include "vault/records/register_state.h"
 
 #include <string.h>
@@ -140,6 +141,16 @@ static pl_err check_value(bool *out_removes, const struct site *s,
     return PL_OK;
 }
 
+/* Otherwise a writer could make the vault unwrap destroyed values without a lock again. */
+static pl_err check_locks(const struct pl_vault *v, const struct pl_register_call *call)
+{
+    struct pl_record_header header;
+    const struct cell next = {.guarded = true, .value = call->m.value};
+    if (!call->rights.copies && pl_cell_is_unlocked(&header, &next))
+        PL_REQUIRE(pl_kv_allows_unlocked(v, header.policy), RECORD_WRITER);
+    return PL_OK;
+}
+
 /* The entry of the record itself has the value, which auditors must not get: a policy's client
  * could then read destroyed versions. */
 static pl_err log_change(struct pl_vault *v, const struct pl_log *log,
@@ -204,6 +215,7 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
         return PL_OK;
     }
     PL_TRY(check_freeze(v, call));
+    PL_TRY(check_locks(v, call));
     c.converts = pl_cell_has_value(s->plain);
     PL_REQUIRE(!c.converts || (pl_cell_is_writable(s->plain, call) && !pl_cell_has_pin(s->plain)),
                RECORD_DENIED);

@@ -1,6 +1,9 @@
 /* Guarded records: registers whose value begins with a header that the vault can read.
  *
- *     u8 1, 32 id, vec policy name, u8 removed, vec sets; then a 32-byte MAC and the body
+ *     u8 2, 32 id, vec policy name, u8 removed, vec sets, u8 mixed, u32 the length of the passes;
+ *     then a 32-byte MAC and the body, which ends with the passes of its values (kv_lock.h)
+ *
+ * Until a team is upgraded, its headers have format 1, which ends with the sets.
  *
  * The vault finds one by its id. It also takes the address that its name has among the plain
  * records, so that a client that knows only those gets an error instead of an absence.
@@ -85,10 +88,15 @@ static inline bool pl_is_majority(uint64_t vaults, size_t of)
 
 /* ---- guarded_votes.c: headers and votes ------------------------------------------------------ */
 
+/* Which of a record's values have a lock. Only the last has a header of format 1. */
+enum pl_record_locks : uint8_t { PL_LOCKS_ALL = 0, PL_LOCKS_MIXED, PL_LOCKS_NONE };
+
 struct pl_record_header {
     uint8_t id[32];
     char policy[PL_POLICY_NAME_SIZE];
     bool removed;
+    enum pl_record_locks locks;
+    uint32_t pass_bytes;
     struct pl_span sets;
 };
 void pl_record_header_write(struct pl_wr *out, const struct pl_record_header *h);

@@ -250,7 +250,8 @@ static bool is_newest(const struct copy *copy)
     const struct pl_vote_tally t = pl_votes_tally(all, copy->vote, copy->promised);
     const struct pl_vote *top = &copy->vote[t.top], *sent = &copy->sent;
     return strcmp(top->header.policy, sent->header.policy) == 0 &&
-           top->header.removed == sent->header.removed &&
+           top->header.removed == sent->header.removed && top->header.locks == sent->header.locks &&
+           top->header.pass_bytes == sent->header.pass_bytes &&
            memcmp(top->digest, sent->digest, sizeof(top->digest)) == 0 &&
            (pl_voters_cover(all, top->header.sets, t.counted) ||
             (size_t)__builtin_popcountll(copy->promised) == all.n) &&

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { FORMAT = 1 };
+enum { FORMAT_UNLOCKED = 1, FORMAT = 2 };
 
 int pl_ballot_compare(struct pl_ballot a, struct pl_ballot b)
 {
@@ -81,11 +81,15 @@ void pl_voters_next_sets(struct pl_wr *out, struct pl_voters all, struct pl_span
 
 void pl_record_header_write(struct pl_wr *out, const struct pl_record_header *h)
 {
-    pl_wr_u8(out, FORMAT);
+    pl_wr_u8(out, h->locks == PL_LOCKS_NONE ? FORMAT_UNLOCKED : FORMAT);
     pl_wr_bytes(out, PL_ARR(h->id));
     pl_wr_vec(out, pl_span_str(h->policy));
     pl_wr_u8(out, h->removed);
     pl_wr_vec(out, h->sets);
+    if (h->locks == PL_LOCKS_NONE)
+        return;
+    pl_wr_u8(out, h->locks == PL_LOCKS_MIXED);
+    pl_wr_be32(out, h->pass_bytes);
 }
 
 static pl_err read_header(struct pl_record_header *out, struct pl_rd *r)
@@ -96,8 +100,15 @@ static pl_err read_header(struct pl_record_header *out, struct pl_rd *r)
     const struct pl_span policy = pl_rd_vec(r, sizeof(out->policy) - 1);
     const uint8_t removed = pl_rd_u8(r);
     out->sets = pl_rd_vec(r, PL_SETS_BYTES);
-    PL_REQUIRE(!r->bad && format == FORMAT && removed <= 1 && policy.n > 0 &&
-                   !memchr(policy.p, 0, policy.n) && pl_sets_are_valid(out->sets),
+    out->locks = PL_LOCKS_NONE;
+    if (format != FORMAT_UNLOCKED) {
+        const uint8_t mixed = pl_rd_u8(r);
+        PL_REQUIRE(format == FORMAT && mixed <= 1, RECORD_FORM);
+        out->locks = mixed ? PL_LOCKS_MIXED : PL_LOCKS_ALL;
+        out->pass_bytes = pl_rd_be32(r);
+    }
+    PL_REQUIRE(!r->bad && removed <= 1 && policy.n > 0 && !memchr(policy.p, 0, policy.n) &&
+                   pl_sets_are_valid(out->sets),
                RECORD_FORM);
     memcpy(out->policy, policy.p, policy.n);
     out->removed = removed;
@@ -108,7 +119,7 @@ pl_err pl_guarded_parse(struct pl_guarded_value *out, struct pl_span value)
 {
     struct pl_rd r = pl_rd(value);
     PL_TRY(read_header(&out->header, &r));
-    PL_REQUIRE(pl_rd_left(&r) > PL_GUARDED_MAC, RECORD_FORM);
+    PL_REQUIRE(pl_rd_left(&r) > (uint64_t)PL_GUARDED_MAC + out->header.pass_bytes, RECORD_FORM);
     out->mac = pl_rd_bytes(&r, PL_GUARDED_MAC);
     out->body = pl_rd_bytes(&r, pl_rd_left(&r));
     return PL_OK;

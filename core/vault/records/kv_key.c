@@ -1,4 +1,5 @@
 #include "vault/records/kv_key.h"
+#include "vault/records/kv_lock.h"
 
 #include <string.h>
 
@@ -54,11 +55,20 @@ struct pl_decision pl_turn_decide(const struct pl_turn *t, const struct pl_facts
         .verdict = PL_ALLOW, .value = PL_TRUE, .basis = PL_BASIS_RULE, .rule = "kv-writer"};
 }
 
-pl_err pl_kv_key_log(struct logged_use *out, struct pl_crypto *c, struct pl_span context)
+struct pl_span pl_use_associated_data(const struct record *r, const struct pl_api_use *item)
 {
-    out->has_input = true;
-    if (context.n != sizeof(out->input))
-        return pl_sha256_one(c, out->input, context);
-    memcpy(out->input, context.p, context.n);
+    return pl_is_kv_key(r) ? pl_kv_without_pass(item->context) : item->context;
+}
+
+pl_err pl_kv_key_prepare_use(struct use_state *s, struct pl_crypto *c, struct pl_span context)
+{
+    static_assert(sizeof(s->logged.input) == PL_KV_CONTEXT_BYTES);
+    const size_t n = pl_kv_without_pass(context).n;
+    if (s->error == PL_OK)
+        s->error = pl_kv_check_pass(c, context);
+    s->logged.has_input = true;
+    if (n != PL_KV_CONTEXT_BYTES && n != PL_KV_CONTEXT_LOCKED)
+        return pl_sha256_one(c, s->logged.input, context);
+    memcpy(s->logged.input, context.p, PL_KV_CONTEXT_BYTES);
     return PL_OK;
 }

@@ -1,7 +1,7 @@
 /* The KV key: the AES key that wraps the data keys of a team's secrets. Its policy was written for
  * one split key for each value, and applies to it as follows:
  *
- *  - Whoever may `export` may unwrap. The key itself is never exported.
+ *  - Whoever may `export` may unwrap a live value (kv_lock.h). The key itself is never exported.
  *  - Writers, who are the creators and administrators among the policy's clients, may wrap. They
  *    may also replicate a key that is less than an hour old, and `replicas` does not limit it.
  *  - Whoever may freeze it may add a version. Only the team's quorum deletes it or retires
@@ -32,8 +32,11 @@ enum pl_op pl_turn_ruling_op(const struct pl_turn *t, enum pl_op op);
 /* Decides `op` on the turn's key, which may be of any kind. `trace` may be NULL. */
 struct pl_decision pl_turn_decide(const struct pl_turn *t, const struct pl_facts *facts,
                                   enum pl_op op, struct pl_trace *trace);
-/* Logs a use's context as its input, or the context's SHA-256 unless it has 32 bytes. */
-PL_CHECKED pl_err pl_kv_key_log(struct logged_use *out, struct pl_crypto *c,
-                                struct pl_span context);
+/* What the item's context binds to a blob of this key, which may be of any kind. */
+struct pl_span pl_use_associated_data(const struct record *r, const struct pl_api_use *item);
+/* Makes the item fail if its pass is wrong. Its logged input is the part of the context that names
+ * the value, or the SHA-256 of a context that has another form. */
+PL_CHECKED pl_err pl_kv_key_prepare_use(struct use_state *s, struct pl_crypto *c,
+                                        struct pl_span context);
 
 #endif

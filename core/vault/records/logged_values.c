@@ -32,16 +32,19 @@ bool pl_logged_values_add(struct pl_wr *page, const struct pl_entry *entry, stru
     enum pl_register_op op;
     struct change ch;
     struct cell c;
+    struct pl_guarded_value value;
     if (entry->kind != PL_ENTRY_RECORD || pl_change_read(&ch, entry) != PL_OK ||
         pl_cell_read_entry(&op, &c, ch.cell) != PL_OK)
         return true;
-    if (!c.guarded || op != PL_REGISTER_ACCEPT ||
+    if (!c.guarded || op != PL_REGISTER_ACCEPT || pl_guarded_parse(&value, c.value) != PL_OK ||
         pl_ends_after(ch.now, PL_REMOVAL_KEPT_S) < now.earliest_s)
         return true;
     if (page->n + ITEM_OVERHEAD + c.value.n > PL_VALUES_PAGE_BYTES)
         return false;
     pl_wr_be64(page, c.accepted.serial);
     pl_wr_be64(page, c.accepted.round);
-    pl_wr_vec(page, c.value);
+    pl_wr_be32(page, (uint32_t)c.value.n);
+    pl_wr_bytes(page, pl_span(c.value.p, c.value.n - value.header.pass_bytes));
+    pl_wr_zeros(page, value.header.pass_bytes);
     return true;
 }

@@ -1,5 +1,5 @@
 /* The values that guarded records have had. Each is in the log, from where a backup takes those
- * that are gone. They stay encrypted, and only their policy's clients can have them unwrapped. */
+ * that are gone. They stay encrypted, and zeros replace their passes (kv_lock.h). */
 #ifndef PL_VAULT_RECORDS_LOGGED_VALUES_H
 #define PL_VAULT_RECORDS_LOGGED_VALUES_H
 

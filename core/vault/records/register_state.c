@@ -82,6 +82,15 @@ pl_err pl_cell_read_entry(enum pl_register_op *out_op, struct cell *out, struct 
     return PL_OK;
 }
 
+bool pl_cell_is_unlocked(struct pl_record_header *out, const struct cell *c)
+{
+    struct pl_guarded_value value;
+    if (!pl_cell_has_value(c) || !c->guarded || pl_guarded_parse(&value, c->value) != PL_OK)
+        return false;
+    *out = value.header;
+    return !out->removed && out->locks != PL_LOCKS_ALL;
+}
+
 /* ---- Finding --------------------------------------------------------------------------------- */
 
 static struct cell *find(const struct pl_map *map, const uint8_t key[static 32])
@@ -214,6 +223,7 @@ static void remove_cell(struct registers *r, struct cell *cell)
     cells->order[position(cells, cell->changed)].cell = NULL;
     cells->bytes -= cell->value.n;
     cells->bare -= !cell->value.n;
+    cells->unlocked -= pl_cell_is_unlocked(&(struct pl_record_header){}, cell);
     r->pinned_bytes -= cell->pin.value.n;
     pl_map_remove(&cells->at, cell->address);
     if (find(&r->aliases, cell->alias) == cell)
@@ -248,6 +258,7 @@ static void put_cell(struct registers *r, const struct cell *from)
     cells->order[cells->n++] = (struct listed){cell->changed, cell};
     cells->bytes += cell->value.n;
     cells->bare += !cell->value.n;
+    cells->unlocked += pl_cell_is_unlocked(&(struct pl_record_header){}, cell);
     r->pinned_bytes += cell->pin.value.n;
 }
 

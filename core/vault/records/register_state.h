@@ -49,8 +49,9 @@ struct cells {
         struct cell *cell; /* NULL: it has changed again, or is gone */
     } *order;
     size_t n, capacity;
-    uint64_t bytes; /* of all values */
-    size_t bare;    /* the cells without one */
+    uint64_t bytes;  /* of all values */
+    size_t bare;     /* the cells without one */
+    size_t unlocked; /* see pl_cell_is_unlocked() */
 };
 
 struct registers {
@@ -85,6 +86,10 @@ static inline struct pl_span pl_cell_older_value(const struct cell *c)
 {
     return c->pin.value.p == c->value.p ? (struct pl_span){0} : c->pin.value;
 }
+
+/* Whether it is a guarded record that may have values without a lock, and if so its header. `c` may
+ * be NULL. */
+bool pl_cell_is_unlocked(struct pl_record_header *out, const struct cell *c);
 
 /* Without its pin. */
 void pl_code_cell(struct coder *k, struct cell *c);

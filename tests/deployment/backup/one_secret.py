@@ -5,6 +5,7 @@ import json
 from pathlib import Path
 
 from harness.reference import Reference, end, ok, play, policy, refused, works
+from harness.waiting import ask, id_of, restore_secret
 
 LARGE = 'ü0123456789' * 15000
 
@@ -25,7 +26,7 @@ def test():
         return team.at('agent1', 'kv', 'get', 'secret/' + path, '--field=v', *options).stdout
 
     def restore(path, *options, who='agent2', folder='backups'):
-        return team.at(who, 'kv', 'restore', 'secret/' + path, '--from', folder, *options)
+        return restore_secret(team, who, 'secret/' + path, '--from', folder, *options)
 
     for value in 'first', 'second', 'third':
         put('db', value)
@@ -40,7 +41,15 @@ def test():
     ok('the backup shows no path', b'secret/db' not in Path(older, 'secrets').read_bytes())
 
     refused('a secret that exists needs a version', restore('db'), '--version')
-    ok('the backup is named', older in works('one lost version returns', restore('db', '--version=2')))
+    command = 'kv', 'restore', 'secret/db', '--version=2', '--from=backups'
+    code = ask(team, 'agent2', *command)
+    shown = works('one administrator approves', team.at('ann', 'approve', id_of(team, 'ann', code), '--yes'))
+    ok('and is told which value is wanted', 'version 2 of the KV secret secret/db' in shown, shown)
+    ok('which is not enough', ask(team, 'agent2', *command) == code)
+    team.does('cy', 'approve', id_of(team, 'cy', code), '--yes')
+    ok("another writer cannot use the quorum's approval", ask(team, 'agent1', *command) != code)
+    ok('the backup is named', older in works('one lost version returns', team.at('agent2', *command)))
+    ok('only once', ask(team, 'agent2', *command) != code)
     ok('as a new one, beside the others',
        [get('db', f'--version={number}') for number in (1, 2, 3, 4)] == ['first', '', 'third', 'second'])
     works('a removed secret returns', restore('large'))
@@ -62,7 +71,8 @@ def test():
     file.write_bytes(file.read_bytes()[:-1])
     refused('a damaged backup is named, and not passed over', restore('db', '--version=1'), str(file), 'DAMAGED')
     refused('verifying it finds that too', team.at('ann', 'constellation', 'backup', '--verify', newer), str(file))
-    works('one backup can be named', restore('db', '--version=1', folder=older))
+    works('one backup can be named, and a value that the secret still has needs no approval',
+          team.at('agent2', 'kv', 'restore', 'secret/db', '--version=1', '--from', older))
 
     key = json.loads(team.does('agent1', 'kv', 'migrate', 'secret', '--json'))['key']
     team.does('ann', 'key', 'rotate', '--fresh', '--key', key)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness.constellation import Agent, replace, stop, vaults
 from harness.reference import Reference, end, ok, play, refused, said, until, works
+from harness.waiting import restore_secret
 
 LARGE = 'ü0123456789' * 15000
 GIB = 1 << 30
@@ -45,7 +46,7 @@ class Team(Reference):
         ok(name, found == expected and status['status'] == ('degraded' if cause else 'ok'), status['advice'])
 
     def restore(self, path, *options, who='agent2', folder='backups'):
-        return self.at(who, 'kv', 'restore', path, '--from', folder, *options)
+        return restore_secret(self, who, path, '--from', folder, *options)
 
     def check_returns(self, name, path, *options, value=None, who='agent2', folder='backups'):
         done = self.restore(path, *options, who=who, folder=folder)
@@ -329,7 +330,7 @@ def erasing():
     refused('nor can a client while the key is frozen', team.restore('secret/leaked', folder='stolen'), 'frozen')
     unfreeze = 'key', 'unfreeze', '--key', key
     team.does('ann', *unfreeze, *team.approval('ann', *unfreeze))
-    team.check_returns('otherwise a copy of the folder is enough', 'secret/leaked', folder='stolen')
+    team.check_returns('otherwise the quorum and a copy of the folder are enough', 'secret/leaked', folder='stolen')
     team.does('agent1', 'kv', 'delete', '--all', 'secret/leaked')
 
     team.does('ann', 'key', 'rotate', '--fresh', '--key', key)

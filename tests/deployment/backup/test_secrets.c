@@ -3,6 +3,7 @@
 #include "client/kv/wrapped.h"
 
 #define pl_kv_has_policy(kv, policy) (strcmp(policy, "own") == 0)
+#define pl_kv_read(out, kv, path) ((void)(path), *(out) = calloc(1, sizeof(**(out))), PL_OK)
 #define pl_kv_unbox(out, entry, slot, policy) (pl_wr_bytes(out, (slot)->box), PL_OK)
 #include "client/backup/secrets.c" // NOLINT(bugprone-suspicious-include)
 
@@ -18,7 +19,7 @@ static pl_err bring_back(struct pl_kv_entry *entry, unsigned parts)
         if (parts >> i & 1)
             pl_secrets_add(&file, &part);
     }
-    PL_TRY(decrypt(&saved, slot, pl_wr_span(&file)));
+    PL_TRY(decrypt(&saved, slot, pl_wr_span(&file), &(struct pl_saved_query){}));
     CHECK_BYTES(pl_span(saved.value->bytes, saved.value->n), PL_LIT("abc"));
     pl_hsm_result_free(saved.value);
     return PL_OK;
