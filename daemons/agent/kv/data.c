@@ -167,7 +167,6 @@ pl_err kv_read_subkeys(struct kv_exchange *x) { return read_version(x, true); }
 struct write {
     const struct kv_exchange *x;
     struct kv_settings mount;
-    bool foreign; /* the mount's settings are another policy's */
     bool has_cas;
     uint32_t cas;
     int64_t now_us;
@@ -200,8 +199,8 @@ pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s)
     return PL_OK;
 }
 
-/* How many versions a write leaves. As in Vault, the larger of the two limits applies. In another
- * agent's mount, release 0.5.0 kept as many versions as possible, so that is the default there. */
+/* How many versions a write leaves. As in Vault, the larger of the two limits applies. Earlier
+ * releases kept as many as possible in another policy's mount, and such a history is not cut. */
 static size_t versions_kept(const struct kv_secret *s, const struct pl_kv_entry *entry,
                             const struct write *w)
 {
@@ -210,7 +209,8 @@ static size_t versions_kept(const struct kv_secret *s, const struct pl_kv_entry 
         return 1;
     if (own || all)
         return own > all ? own : all;
-    return pl_kv_beside_is_own(entry) ? KV_VERSIONS_MAX : DEFAULT_VERSIONS;
+    const bool is_guest = pl_kv_beside_is_own(entry) || pl_kv_beside_is_foreign(entry);
+    return is_guest && s->versions > DEFAULT_VERSIONS + 1 ? KV_VERSIONS_MAX : DEFAULT_VERSIONS;
 }
 
 static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const struct write *w)
@@ -223,25 +223,6 @@ static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const st
     s->versions -= gone;
     memmove(s->version, s->version + gone, s->versions * sizeof(*s->version));
     pl_kv_drop(entry, 1, s->oldest - 1);
-}
-
-/* A writer of another policy must not be able to destroy or hide this one's versions. */
-static pl_err take_settings(struct write *w, const struct pl_kv_entry *entry)
-{
-    PL_TRY(kv_settings_beside(&w->mount, entry));
-    w->foreign = pl_kv_beside_is_foreign(entry);
-    if (w->foreign)
-        w->mount = (struct kv_settings){.max_versions = KV_VERSIONS_MAX,
-                                        .cas_required = w->mount.cas_required};
-    return PL_OK;
-}
-
-static pl_err put_written(struct kv_exchange *x, const struct write *w)
-{
-    if (w->foreign)
-        x->warning = "the mount's settings belong to another policy or are not migrated yet, so "
-                     "its max_versions and delete_version_after do not apply";
-    return kv_put(x, json_incref(w->written));
 }
 
 /* The new version is never dated before the restore, or a slow clock would skip again. */
@@ -267,7 +248,9 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     if (w->overtaken)
         return TRANSIT_INVALID(CAS_MISMATCH);
     PL_TRY(kv_check_mount(w->x, s));
-    PL_TRY(take_settings(w, entry));
+    PL_TRY(kv_settings_beside(&w->mount, entry));
+    if (pl_kv_beside_is_foreign(entry))
+        PL_TRY(kv_check_foreign_limits(&w->mount, s));
     PL_TRY(check_cas(w, s));
     /* An edit that is repeated on the same secret must describe the same version. */
     w->now_us = w->now_us ? w->now_us : kv_now_us();
@@ -321,7 +304,7 @@ pl_err kv_write(struct kv_exchange *x)
     struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     PL_TRY(read_request(&w, x));
     PL_TRY(kv_secret_change(x, pl_wr_span(&w.data), add_version, &w));
-    return put_written(x, &w);
+    return kv_put(x, json_incref(w.written));
 }
 
 static pl_err patch_current(struct write *w, struct kv_exchange *x)
@@ -339,7 +322,7 @@ static pl_err patch_current(struct write *w, struct kv_exchange *x)
     w->base = f.version;
     const pl_err e = kv_secret_change(x, pl_wr_span(&value), add_version, w);
     w->base = NULL;
-    return e == PL_OK ? put_written(x, w) : e;
+    return e == PL_OK ? kv_put(x, json_incref(w->written)) : e;
 }
 
 pl_err kv_patch(struct kv_exchange *x)

@@ -93,6 +93,11 @@ PL_CHECKED pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry *
                                      const struct kv_exchange *x, uint32_t version);
 /* The mount's settings, within an edit that adds a value. */
 PL_CHECKED pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *entry);
+/* A writer of another policy must not be able to destroy or hide a secret's versions through the
+ * mount's settings. This refuses the request unless the secret's own settings already imply them.
+ */
+PL_CHECKED pl_err kv_check_foreign_limits(const struct kv_settings *mount,
+                                          const struct kv_secret *s);
 PL_CHECKED pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x);
 /* The same, with the entry that stores the settings. Free that entry in any case. */
 PL_CHECKED pl_err kv_mount_read(struct kv_settings *out, struct pl_kv_entry **out_entry,

@@ -72,15 +72,6 @@ static pl_err add_numbers(struct pl_wr *out, const json_t *item)
     return valid ? pl_wr_end(out) : TRANSIT_INVALID("versions must be a list of version numbers");
 }
 
-/* The mount's settings that apply to this secret. A writer of another policy must not be able to
- * hide its versions. */
-static const struct kv_settings *settings_for(const struct selection *selection,
-                                              const struct pl_kv_entry *entry)
-{
-    static const struct kv_settings none = {0};
-    return pl_kv_settings_are_foreign(selection->mount_entry, entry) ? &none : &selection->mount;
-}
-
 static void act_on(struct kv_version *v, const struct selection *selection,
                    const struct kv_secret *s, struct pl_kv_entry *entry)
 {
@@ -89,7 +80,7 @@ static void act_on(struct kv_version *v, const struct selection *selection,
     if (selection->action == DELETE && kv_version_is_readable(v))
         v->deleted_us = kv_now_us();
     if (selection->action == UNDELETE)
-        v->deleted_us = kv_deletion_us(s, settings_for(selection, entry), kv_now_us());
+        v->deleted_us = kv_deletion_us(s, &selection->mount, kv_now_us());
     v->destroyed = selection->action == DESTROY;
     if (v->destroyed)
         pl_kv_drop(entry, v->number, v->number);
@@ -99,6 +90,8 @@ static pl_err act_on_selected(void *arg, struct kv_secret *s, struct pl_kv_entry
 {
     const struct selection *selection = arg;
     struct pl_rd numbers = pl_rd(pl_wr_span(&selection->numbers));
+    if (selection->action == UNDELETE && pl_kv_settings_are_foreign(selection->mount_entry, entry))
+        PL_TRY(kv_check_foreign_limits(&selection->mount, s));
     if (!pl_rd_left(&numbers))
         act_on(kv_version_find(s, s->current), selection, s, entry);
     while (pl_rd_left(&numbers))

@@ -131,6 +131,17 @@ pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *ent
     return PL_OK;
 }
 
+pl_err kv_check_foreign_limits(const struct kv_settings *mount, const struct kv_secret *s)
+{
+    const uint32_t own_s = s->settings.delete_after_s, all_s = mount->delete_after_s;
+    if (s->settings.max_versions >= mount->max_versions && (!all_s || (own_s && own_s <= all_s)))
+        return PL_OK;
+    return TRANSIT_INVALID("the mount has max_versions %u and delete_version_after %us, but its "
+                           "settings belong to another policy or are not migrated yet; to accept "
+                           "those limits, write them into this secret's metadata",
+                           (unsigned)mount->max_versions, (unsigned)all_s);
+}
+
 pl_err kv_mount_read(struct kv_settings *out, struct pl_kv_entry **out_entry,
                      const struct kv_exchange *x)
 {

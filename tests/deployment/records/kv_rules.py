@@ -308,24 +308,31 @@ def new_mounts():
 
 
 def foreign_lifetime():
-    """The lifetime in a mount's settings applies only to the secrets of the policy that has set it."""
+    """The lifetime in a mount's settings applies to another policy's secrets only if their writers accept it."""
     team = Team()
     options = '--dir', team.folder('agent1'), '--kv', 'secret'
     own, other = (Agent(team.new_name('run'), *options, '--kv-policy', file)
                   for file in (policy('kv'), team.approve('other', renamed_rule('other'))))
     bare = Agent(team.new_name('run'), *options)
     call(own, 'PUT', 'data/first', data={'a': 1})
+    call(other, 'PUT', 'data/other', data={'a': 1})
+    call(other, 'DELETE', 'data/other')
     call(own, 'PUT', 'config', delete_version_after=3600)
     bodies = {'data': {'data': {'a': 1}}, 'undelete': {'versions': [1]}}
-    for what, agent, route, path, expires in (
-            ('a write gets the lifetime', own, 'data', 'own', True),
-            ('so does an undeletion', own, 'undelete', 'own', True),
-            ('also at an agent without a policy', bare, 'undelete', 'own', True),
-            ("another policy's write does not", other, 'data', 'other', False),
-            ('nor does its undeletion', other, 'undelete', 'other', False)):
+    for route, body in bodies.items():
+        answer = call(other, 'PUT', route + '/other', **body)
+        ok(f"another policy's request for {route} is refused", answer[0] == 400 and 'another policy' in str(answer),
+           answer)
+    call(other, 'PUT', 'metadata/other', delete_version_after=3600)
+    for what, agent, route, path in (
+            ('a write gets the lifetime', own, 'data', 'own'),
+            ('so does an undeletion', own, 'undelete', 'own'),
+            ('also at an agent without a policy', bare, 'undelete', 'own'),
+            ("and another policy's, once it is accepted", other, 'undelete', 'other'),
+            ('like its write', other, 'data', 'other')):
         answer = call(agent, 'PUT', f'{route}/{path}', **bodies[route])
         status, read_back = call(agent, 'GET', 'data/' + path)
-        ok(what, status == 200 and bool(read_back['data']['metadata']['deletion_time']) == expires, answer, read_back)
+        ok(what, status == 200 and read_back['data']['metadata']['deletion_time'], answer, read_back)
         call(agent, 'DELETE', 'data/' + path)
 
 

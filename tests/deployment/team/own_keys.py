@@ -76,7 +76,7 @@ def settings():
 
 
 def histories():
-    """In another's mount, an agent keeps as many versions as release 0.5.0 did, until it sets a limit."""
+    """In another's mount, an agent keeps ten versions too, but cuts no longer history until it sets a limit."""
     team = Team()
     team.call('web', 'PUT', 'secret/data/web', data={})
 
@@ -87,7 +87,10 @@ def histories():
 
     ok('the first writer keeps ten', kept_after('web', 12) == 10)
     for who in 'mail', 'agent1':
-        ok(f'{who} keeps all', kept_after(who, 12) == 12)
+        ok(f'so does {who}', kept_after(who, 12) == 10)
+        team.call(who, 'PUT', 'secret/config', max_versions=12)
+        ok('unless it asks for more', kept_after(who, 3) == 12)
+        team.call(who, 'PUT', 'secret/config', max_versions=0)
         for route, body, kept in (('config', {'delete_version_after': '1h'}, 13), ('config', DEFAULTS, 14),
                                   ('metadata/' + who, {'max_versions': 5}, 5),
                                   ('metadata/' + who, {'max_versions': 0}, 6), ('config', {'max_versions': 3}, 3)):

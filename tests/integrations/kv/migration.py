@@ -80,10 +80,9 @@ def plain_settings(team):
     plant(team, 'cy', b'deep/er/', json.dumps(settings).encode())
     team.refuses("an administrator's settings are not converted", 'skipped', 'agent1', 'kv', 'migrate', 'deep')
     agent = team.store(mounts=mounts)
-    written = [agent.http('PUT', '/v1/deep/er/data/db', json.dumps({'data': {'a': n}}))[1] for n in range(2)]
-    ok('they destroy and hide no version in the new format',
-       agent.call('GET', 'deep/er/data/db?version=1')[1].get('data') == {'a': 0} and
-       written[1]['data']['deletion_time'] == '' and 'not migrated' in str(written[1]['warnings']), written)
+    status, answer = agent.http('PUT', '/v1/deep/er/data/db', json.dumps({'data': {'a': 1}}))
+    ok('a write neither ignores them nor lets them destroy versions', status == 400 and 'not migrated' in str(answer),
+       answer)
     agent.stop()
 
 
@@ -132,10 +131,13 @@ def claimed_mount(team):
     team.refuses("the mount's record does not choose the policy of a value", '--policy', 'agent1', 'kv', 'put',
                  'other/implied', input='{}')
     own.call('PUT', 'other/config', max_versions=1, delete_version_after='1h')
-    written = [other.http('PUT', '/v1/other/data/kept', json.dumps({'data': {'a': n}}))[1] for n in range(2)]
-    ok("one policy's settings destroy and hide no versions of another's secrets",
-       other.call('GET', 'other/data/kept?version=1')[1].get('data') == {'a': 0} and
-       written[1]['data']['deletion_time'] == '' and 'another policy' in str(written[1]['warnings']), written)
+    answer = other.call('PUT', 'other/data/kept', data={'a': 0})
+    ok("one policy's limits are not ignored by another's writer", answer[0] == 400 and 'another policy' in str(answer),
+       answer)
+    other.call('PUT', 'other/metadata/kept', max_versions=1, delete_version_after='1h')
+    written = [other.call('PUT', 'other/data/kept', data={'a': n})[1] for n in range(2)]
+    ok('who can accept them for a secret',
+       other.call('GET', 'other/data/kept?version=1')[0] == 404 and written[1]['deletion_time'] != '', written)
     own.stop(), other.stop()
 
 

@@ -248,23 +248,22 @@ TEST(the_shorter_lifetime_applies_to_new_and_undeleted_versions)
     }
 }
 
-TEST(of_another_policys_settings_only_check_and_set_applies_to_a_write)
+TEST(a_write_obeys_another_policys_settings_or_is_refused)
 {
     static const struct {
         const char *mount, *secret;
-        unsigned status; /* of a write without check-and-set */
-        const char *versions;
+        unsigned status;      /* of a write without check-and-set */
+        const char *versions; /* after as many writes with it */
     } rows[] = {
-        {"{'cas_required':false}", "{}", 200, "rrrrrrrrrrrr"},
-        {"{'max_versions':1}", "{}", 200, "rrrrrrrrrrrr"},
-        {"{'delete_version_after':1}", "{}", 200, "rrrrrrrrrrrr"},
-        {"{'max_versions':1,'delete_version_after':1}", "{}", 200, "rrr"},
+        {"{'cas_required':false}", "{}", 200, "rrr"},
+        {"{'max_versions':1}", "{}", 400, ""},
+        {"{'max_versions':3}", "{'max_versions':2}", 400, ""},
+        {"{'delete_version_after':1}", "{}", 400, ""},
+        {"{'delete_version_after':60}", "{'delete_version_after':61}", 400, ""},
+        {"{'max_versions':2,'delete_version_after':1}", "{'max_versions':2}", 400, ""},
         {"{'cas_required':true}", "{}", 400, "rr"},
-        {"{'cas_required':true,'max_versions':1,'delete_version_after':1}", "{}", 400, "rr"},
-        {"{'max_versions':1}", "{'max_versions':2}", 200, "rrr"},
-        {"{'max_versions':1}", "{'cas_required':true}", 400, "rr"},
-        {"{'delete_version_after':1}", "{'delete_version_after':61}", 200, "rr"},
-        {"{'delete_version_after':1}", "{'delete_version_after':60}", 200, "hh"},
+        {"{'max_versions':2}", "{'max_versions':2}", 200, "rr"},
+        {"{'delete_version_after':60}", "{'delete_version_after':60}", 200, "hh"},
     };
     static const char *const methods[] = {"PUT", "PATCH"};
     is_mount_foreign = true;
@@ -278,12 +277,12 @@ TEST(of_another_policys_settings_only_check_and_set_applies_to_a_write)
             for (unsigned i = 0; row->versions[i]; i++) {
                 const char *body = rows_text("{'data':{},'options':{'cas':%u}}", i);
                 rows_wait_ms(1);
-                CHECK_NAMED(name, status_of(i ? *method : "PUT", "kv/data/a", body) == 200 &&
-                                      strstr(last_response, "another policy"));
+                CHECK_NAMED(name, status_of(i ? *method : "PUT", "kv/data/a", body) == 200);
             }
             rows_wait_s(60);
             CHECK_NAMED(name, has_versions("kv/a", row->versions));
             CHECK_NAMED(name, status_of("PUT", "kv/data/a", "{'data':{}}") == row->status);
+            CHECK_NAMED(name, *row->versions || strstr(agent_detail(), "another policy"));
         }
     is_mount_foreign = false;
 }
