@@ -45,12 +45,17 @@ PL_CHECKED pl_err pl_replaced_each(const char *folder, const struct pl_register 
 PL_CHECKED pl_err pl_replaced_digest(uint8_t out[static 32], struct pl_crypto *c,
                                      const struct pl_value *record, const struct pl_kv_slot *slot);
 
+/* ---- retention.c ----------------------------------------------------------------------------- */
+
+/* Keeps a backup for 30 days from then, as long as it has a value that later backups lack. */
+PL_CHECKED pl_err pl_backup_mark_needed(const char *backup, int64_t since_s);
+
 /* ---- vanished.c ------------------------------------------------------------------------------ */
 
 /* Stores the values that a draft with an index lacks, and that the folder's previous backup or the
- * vaults' logs since then have. `date_s` is the draft's. After DISK_FULL for the limit
- * of `replaced`, the oldest of them are stored. After another error, the next backup tries again.
- */
+ * vaults' logs since then have. `date_s` is the draft's. After DISK_FULL for the limit of
+ * `replaced`, the oldest of them are stored, the backups that have others stay, and the next backup
+ * goes on in the logs. After another error, the next backup tries again. */
 PL_CHECKED pl_err pl_vanished_collect(const struct pl_backup_draft *d, const char *folder,
                                       int64_t date_s);
 

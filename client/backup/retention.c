@@ -4,9 +4,10 @@
  *   - It is one of the newest, or the last of a recent hour or day.
  *   - It has the last file of a vault that may yet be restored.
  *   - It is *needed*: its ledger has something that the later ones lack, or cannot be compared.
+ *     It is needed too if it has replaced KV values for which there was no other room.
  *     The file needed-since in it has the date from which that protects it for NEEDED_DAYS.
  */
-#include "client/backup/backup.h"
+#include "client/backup/replaced.h"
 #include "client/hsm/round.h"
 #include "client/store/stored.h"
 #include "platform/input/input.h"
@@ -259,13 +260,18 @@ static int64_t read_needed_since(const struct pl_backup_set *set)
     return is_read && since_s >= set->m.date ? since_s : 0;
 }
 
+pl_err pl_backup_mark_needed(const char *backup, int64_t since_s)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, backup, NEEDED_FILE));
+    PL_TRY(pl_backup_remove(path));
+    return pl_backup_append(path, pl_span_str(pl_date(since_s).text), true);
+}
+
 static void note_need(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
 {
     const int64_t since_s = p->now_s > set->m.date ? p->now_s : set->m.date;
-    char path[PL_HSM_PATH_SIZE];
-    if (pl_hsm_join(path, set->path, NEEDED_FILE) == PL_OK && pl_backup_remove(path) == PL_OK &&
-        pl_backup_append(path, pl_span_str(pl_date(since_s).text), true) == PL_OK &&
-        p->order->needed)
+    if (pl_backup_mark_needed(set->path, since_s) == PL_OK && p->order->needed)
         p->order->needed(p->order->arg, set->path, c.example, c.lacking, since_s + needed_for_s(p));
 }
 

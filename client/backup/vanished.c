@@ -43,6 +43,7 @@ struct collection {
     struct vanished *first, **last; /* in the order in which they were found */
     size_t room;
     bool is_full;
+    bool has_skipped; /* a value of the present backup or page, for lack of room */
 
     struct log_reader log[PL_VAULTS_MAX];
     struct pl_round_request each[PL_VAULTS_MAX];
@@ -84,8 +85,10 @@ static pl_err copy_value(struct vanished *v, struct collection *c, const struct 
     c->entry->slots = all;
     PL_TRY(e);
     c->is_full |= payload.n + PL_REPLACED_OVERHEAD > c->room + had;
-    if (c->is_full)
+    if (c->is_full) {
+        c->has_skipped |= !had;
         return PL_OK;
+    }
     c->room = c->room + had - payload.n - PL_REPLACED_OVERHEAD;
     pl_value_free(&v->record);
     v->record = (struct pl_value){
@@ -118,6 +121,8 @@ static pl_err take_value(struct collection *c, const struct pl_value *record,
     struct vanished **known = (struct vanished **)pl_map_get(&c->seen, digest);
     if (known && *known && is_outdated(*known, c, record, slot))
         return copy_value(*known, c, record, slot);
+    if (c->is_full)
+        c->has_skipped |= !known || (*known && !(*known)->record.payload.n);
     if (known || c->is_full)
         return PL_OK;
     PL_TRY(pl_map_reserve(&c->seen, digest, 0));
@@ -198,8 +203,8 @@ static pl_err write_positions(const struct collection *c)
 }
 
 /* Goes back to the newest readable backup that has positions. The values of all backups before it
- * are in that one, or have been stored. */
-static pl_err take_backups(struct collection *c, const char *folder)
+ * are in that one, or have been stored. A backup stays if its values find no room. */
+static pl_err take_backups(struct collection *c, const char *folder, int64_t date_s)
 {
     struct pl_backup_folder f PL_CLEANUP(pl_backup_folder_free) = {0};
     char path[PL_HSM_PATH_SIZE];
@@ -209,7 +214,10 @@ static pl_err take_backups(struct collection *c, const char *folder)
         PL_TRY(pl_backup_list_path(path, &f.list, i));
         if (pl_secrets_read(&secrets, path, c->d->hsm) != PL_OK)
             continue;
+        c->has_skipped = false;
         PL_TRY(take_secrets(c, pl_wr_span(&secrets), EARLIER_BACKUP));
+        if (c->has_skipped)
+            PL_TRY(pl_backup_mark_needed(path, date_s));
         if (read_positions(c, path))
             break;
     }
@@ -246,8 +254,8 @@ static pl_err take_logged(struct collection *c, struct pl_rd *r)
     return take_record(c, &record, LOG);
 }
 
-/* Once `replaced` is full, the rest of the log is skipped. A flood of writes then does not keep
- * later values from the room that becomes free. */
+/* If a value finds no room, the position stays before its page, and a later backup goes on there.
+ */
 static pl_err take_page(struct collection *c, struct log_reader *log, const struct pl_hsm_result *a)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
@@ -261,7 +269,8 @@ static pl_err take_page(struct collection *c, struct log_reader *log, const stru
     for (struct pl_rd r = pl_rd(m.values); pl_rd_left(&r);)
         PL_TRY(take_logged(c, &r));
     log->has_position = true;
-    log->position = c->is_full || m.next > log->end ? log->end : m.next;
+    if (!c->has_skipped)
+        log->position = m.next > log->end ? log->end : m.next;
     return PL_OK;
 }
 
@@ -272,8 +281,9 @@ static bool answered(struct pl_round *r, size_t i)
     struct log_reader *log = &c->log[i];
     const pl_err refusal = r->answer[i]->error;
     pl_hsm_enter();
+    c->has_skipped = false;
     pl_err e = take_page(c, log, r->answer[i]);
-    if (pl_err_code(refusal) == PL_E_DENIED ||
+    if (pl_err_code(refusal) == PL_E_DENIED || c->has_skipped ||
         (e == PL_OK && log->has_position && log->position >= log->end)) {
         c->done |= UINT64_C(1) << i;
         return false;
@@ -338,7 +348,8 @@ static pl_err explain_gaps(const struct collection *c, const char *folder)
     if (c->is_full || c->room < PL_LIMIT_RECORD_BYTES + PL_REPLACED_OVERHEAD)
         return pl_hsm_explain(PL_FAIL(DISK_FULL),
                               "%s" PL_REPLACED_FOLDER " has reached its limit of 1 GiB, so further "
-                              "overwritten KV values cannot be brought back; move its oldest files "
+                              "overwritten KV values stay only in older backups, or for 37 days in "
+                              "the vaults' logs; move its oldest files "
                               "elsewhere, and find the writer with `pleiad audit read --all`",
                               folder);
     if (c->failure.error && pl_is_majority(pl_first_vaults(n) & ~c->done, n))
@@ -373,7 +384,7 @@ pl_err pl_vanished_collect(const struct pl_backup_draft *d, const char *folder, 
                               "the KV secrets exceed 1 GiB, so overwritten values are not kept");
     PL_TRY(pl_kv_entry_new(&c->entry, d->hsm, NULL, ""));
     PL_TRY(take_secrets(c, pl_wr_span(&d->index.secrets), NEW_BACKUP));
-    PL_TRY(take_backups(c, folder));
+    PL_TRY(take_backups(c, folder, date_s));
     PL_TRY(take_logs(c));
     PL_TRY(store(c, folder, date_s));
     return explain_gaps(c, folder);

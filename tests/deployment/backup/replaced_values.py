@@ -264,6 +264,7 @@ def filler(days_ago, size):
 def limits():
     team = Team()
     team.put('secret/kept', 'kept')
+    team.does('agent1', 'kv', 'put', 'plain/saved', '--unversioned', '--field=v', input='plain/saved')
     works('the maintainer takes a backup', team.maintain())
     Path('backups/replaced').write_text('')
     team.lose_value('secret/blocked')
@@ -287,8 +288,14 @@ def limits():
     team.check_status('the status is degraded', 'is full')
     team.does('ann', 'constellation', 'backup', 'elsewhere')
     team.check_status('even after a backup into another folder', 'is full')
-    team.maintain()
+    os.truncate(recent, GIB)
+    team.put('plain/saved', 'overwritten')
+    team.maintain('--keep=1')
+    team.maintain('--keep=1')
     team.check_status('or one before which nothing has vanished', 'is full')
+    hidden = shutil.move('backups/replaced', 'hidden')
+    team.check_returns('the backup with an overwritten value has stayed', 'plain/saved', '--force', '--version=1')
+    shutil.move(hidden, 'backups/replaced')
     for vault in vaults():
         stop(vault)
     team.does('ann', 'dev', 'up')
@@ -304,7 +311,7 @@ def limits():
     works('there is room again', team.maintain())
     team.check_status('so the status is well')
     team.check_returns('the oldest value has stayed', 'secret/oldest')
-    refused('the newest has not', team.restore('secret/newest'), 'no backup')
+    team.check_returns('and the newest has waited in the logs', 'secret/newest')
 
     file = Path(min(glob.glob('backups/replaced/*')))
     whole = file.read_bytes()
@@ -312,7 +319,7 @@ def limits():
         altered = bytearray(whole)
         altered[at] ^= 1
         file.write_bytes(altered)
-        refused(f'a file with another {what} is refused', team.restore('secret/newest'), str(file), code)
+        refused(f'a file with another {what} is refused', team.restore('secret/flood'), str(file), code)
 
 
 def erasing():
