@@ -49,7 +49,8 @@ static unsigned choose(struct split *s)
                                      .vendors = s->o.vendors,
                                      .k = s->o.k,
                                      .distinct_machines = true,
-                                     .keeps_apart = s->resplit.keeps_apart},
+                                     .keeps_apart = s->resplit.keeps_apart,
+                                     .tolerated = s->resplit.tolerated},
                             .candidates = s->w.fan.n};
     for (size_t i = 0; i < s->w.fan.n; i++)
         if (s->w.fan.vc[i].state == PL_VC_DONE)

@@ -67,6 +67,7 @@ struct pl_resplit {
     struct pl_vouchers vouchers; /* for the policy of a team's application; may be none */
     const enum pl_preference *preference; /* for each of the order's places; NULL: none has any */
     bool keeps_apart;                     /* as in struct pl_choice_rule; SPLIT_FEW */
+    unsigned tolerated;                   /* likewise */
     /* Stores the descriptor durably, before any share is activated. With it no file is written,
      * and shares that were only prepared are left to expire. May be NULL. */
     pl_err (*record)(void *arg, struct pl_span descriptor);

@@ -27,7 +27,8 @@
 #include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
-#include "tools/cli/pins.h"
+#include "tools/cli/signer.h"
+#include "tools/team/leaving.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -300,10 +301,8 @@ int tool_approval_present(struct tool *t, struct pl_approval *a, const char *pat
         return tool_use_fail(t, path, e);
     tool_team_warn_of_repairers(t, a);
     code = tool_review_as_signer(t, a);
-    if (code < 0)
-        code = providers_check_as_signer(t, a);
-    if (code < 0)
-        code = tool_check_signers_pins(t, &a, 1);
+    if (code < 0 && (pl_approval_about(a)->targets || pl_team_missing(a, NULL)))
+        code = tool_check_as_signer(t, &a, 1);
     return code < 0 ? tool_check_new_tpms(t, a) : code;
 }
 
@@ -319,6 +318,8 @@ static int sign(struct tool *t)
     pl_err e = read_one(&a, t->args[0]);
     int code =
         e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
+    if (code < 0 && !pl_approval_about(a)->targets && pl_team_is_folder(tool_home_name(t)))
+        code = tool_check_losses_as_signer(t, a);
     if (code < 0)
         code = tool_check_overtaken(t, &a, 1, t->args[0]);
     if (code < 0 && !agreed(t))
@@ -616,7 +617,10 @@ static const struct tool_opt sign_opts[] = {
      .help = "approve with an ID token issued for the nonce that `approval show --details` prints"},
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "sign although that could lose pins, expose a secret or end a restriction"},
+     .help = "sign although a check fails or cannot be run, or a restriction would end"},
+    {.name = "accept-unaccounted",
+     .arg = TOOL_FLAG,
+     .help = "remove a vault although it may hold copies that no descriptor explains"},
     TOOL_TPM_OPT,
     TOOL_DETAILS_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
@@ -658,7 +662,7 @@ const struct tool_cmd tool_approval[] = {
      .example = "pleiad approval request --op export --key backup.key --out ask.json",
      .run = request},
     {.verb = "sign",
-     .summary = "show a request and approve it, offline",
+     .summary = "show a request that is in a file, and approve it",
      .args = "FILE|FOLDER",
      .min_args = 1,
      .max_args = 1,

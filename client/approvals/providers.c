@@ -6,7 +6,7 @@
 #include "attest/tpm/provider.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
-#include "client/inventory/health.h"
+#include "client/inventory/providers.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +15,7 @@ struct check {
     const struct pl_roster *current, *next;
     const struct pl_anchor *anchor;
     const struct pl_health *hosts; /* the vaults of the next roster, without any items */
+    const struct pl_hosts *recorded;
 };
 
 static bool is_new_succession(const struct pl_roster *current, const struct pl_roster *next,
@@ -39,17 +40,12 @@ bool pl_approval_concerns_providers(const struct pl_approval *a)
     return concerns_providers(&a->content->roster);
 }
 
-/* The provider of a vault that is down or has left is unknown, so only people can count those. */
+/* Nothing can be read from the lost vaults, so only people can count their shares. */
 void pl_display_providers(struct pl_wr *w, const struct pl_roster_request *r)
 {
     if (concerns_providers(r) && pl_roster_awaits_restore(r->next))
         pl_display_line(w, "Shares on the lost vaults' disks stay valid. If a new vault's provider "
                            "hosted another lost vault, reshare the secrets after the restore.");
-    else if (concerns_providers(r))
-        pl_display_line(w,
-                        "WARNING: Shares on vaults that are down or have left stay valid, and no "
-                        "program counts them. If a successor's provider has hosted another such "
-                        "vault, first reshare that vault's secrets.");
 }
 
 /* ---- Where the vaults are -------------------------------------------------------------------- */
@@ -81,10 +77,10 @@ static enum pl_tri is_at(const struct pl_health_vault *v, const char *provider)
     return v && strcmp(v->vendor, provider) == 0 ? PL_TRUE : PL_FALSE;
 }
 
-static bool hosts_any(const struct pl_health *hosts, const char *provider)
+static bool may_host_any(const struct pl_health *hosts, const char *provider)
 {
     for (size_t i = 0; i < hosts->vaults; i++)
-        if (is_at(hosts->vault[i], provider) == PL_TRUE)
+        if (is_at(hosts->vault[i], provider) != PL_FALSE)
             return true;
     return false;
 }
@@ -118,18 +114,21 @@ static enum pl_tri moves_to(const struct check *ck, const uint8_t *vault, const 
 }
 
 /* A successor counts before it has its share, since an earlier quorum has accepted it. A vault that
- * leaves counts too, because its share stays valid. */
+ * is down or has left counts too, because its share stays valid. */
 static enum pl_tri exposes(const struct check *ck, const struct pl_health_entry *e,
                            const char *provider)
 {
     const unsigned k = e->need.to_survive;
     unsigned before = 0, certain = 0, possible = 0;
     bool gains = false;
+    struct pl_exposure x;
+    pl_entry_exposure(&x, ck->recorded, e);
     PL_EACH_HOLDER(c, e) {
         const uint8_t *id = c->vault->place.vault_id;
         const enum pl_tri stays = is_at(pl_health_vault_of(ck->hosts, id), provider);
         const enum pl_tri moves = moves_to(ck, id, provider, false);
-        const bool had = is_at(c->vault, provider) == PL_TRUE;
+        const bool had = is_at(c->vault, provider) == PL_TRUE ||
+                         pl_exposure_has(&x, (size_t)(c - e->copy), provider);
         before += had;
         gains |= !had && moves_to(ck, id, provider, true) != PL_FALSE;
         certain += had || stays == PL_TRUE || moves == PL_TRUE;
@@ -144,18 +143,27 @@ static pl_err check_item(const struct check *ck, const struct pl_health_entry *i
                          const char *provider)
 {
     PL_EACH_PART(e, item) {
-        if (e->kind != PL_KIND_SPLIT || e->ended || e->key.verdict == PL_VERDICT_LOST)
+        if (e->need.to_survive < 2 || e->ended || e->superseded ||
+            e->key.verdict == PL_VERDICT_LOST)
             continue;
         const enum pl_tri exposed = exposes(ck, e, provider);
         if (exposed != PL_FALSE)
             return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
-                                  "after this change, %s could get enough shares to read %.200s%s",
-                                  provider, item->key.name,
+                                  "after this change, %s could get enough shares to %s %.200s%s",
+                                  provider, e->kind == PL_KIND_SPLIT ? "read" : "use",
+                                  item->key.name,
                                   exposed == PL_TRUE ? "; ask for a successor at another provider"
                                                      : ", if it hosts the vaults that could not be "
                                                        "verified; find out who hosts them");
     }
     return PL_OK;
+}
+
+static pl_err take_inventory(struct pl_health **out, struct pl_hsm *hsm)
+{
+    PL_TRY(pl_inventory_take(out, hsm, NULL));
+    PL_REQUIRE(!(*out)->summary.records_unread, RECORD_FEW);
+    return pl_health_read_hosts(*out);
 }
 
 pl_err pl_approval_check_providers(const struct pl_approval *a, struct pl_hsm *hsm)
@@ -166,11 +174,11 @@ pl_err pl_approval_check_providers(const struct pl_approval *a, struct pl_hsm *h
     pl_hsm_enter();
     PL_TRY(inspect(&hosts, hsm, r->next));
     for (enum pl_provider one = PL_PROVIDER_NONE + 1; one < PL_PROVIDER_COUNT; one++) {
-        if (!hosts_any(hosts, pl_provider_text(one)))
+        if (!may_host_any(hosts, pl_provider_text(one)))
             continue;
-        PL_TRY(inventory ? PL_OK : pl_inventory_take(&inventory, hsm, NULL));
-        PL_REQUIRE(!inventory->summary.records_unread, RECORD_FEW);
-        const struct check ck = {r->current, r->next, hsm->anchor, hosts};
+        if (!inventory)
+            PL_TRY(take_inventory(&inventory, hsm));
+        const struct check ck = {r->current, r->next, hsm->anchor, hosts, inventory->hosts};
         for (size_t i = 0; i < inventory->entries; i++)
             PL_TRY(check_item(&ck, inventory->entry[i], pl_provider_text(one)));
     }

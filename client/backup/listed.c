@@ -25,11 +25,13 @@ struct listing {
     struct pl_listed_source *source;
     uint64_t targets;
     struct pl_wr handles;
+    struct pl_wr withheld; /* the handles of shares whose vault has another share already */
 };
 
 static void listing_free(struct listing *l)
 {
     pl_wr_free(&l->handles);
+    pl_wr_free(&l->withheld);
     pl_listed_source_free(&l->source);
     pl_listed_choice_free(&l->choice);
     pl_listed_vaults_free(&l->vaults);
@@ -166,6 +168,14 @@ static pl_err judge_pins(struct listing *l, struct pl_wanted_item *item)
 
 /* ---- The list -------------------------------------------------------------------------------- */
 
+static bool has_handle(const struct pl_wr *handles, const uint8_t *handle)
+{
+    for (size_t at = 0; at < handles->n; at += PL_HANDLE_BYTES)
+        if (memcmp(handles->p + at, handle, PL_HANDLE_BYTES) == 0)
+            return true;
+    return false;
+}
+
 /* Whether these are earlier shares of a secret that the team still has. */
 static bool is_superseded(const struct listing *l, const struct saved *s)
 {
@@ -186,6 +196,35 @@ static bool is_of_entry(const struct saved *s, const struct pl_health_entry *e)
     return pl_kin_continues(pl_kinship(&lineage, &e->lineage));
 }
 
+/* Sets *out to whether the vault that would get this share has another one of the split. A vault
+ * knows that by itself only from the shares' cards. */
+static pl_err meets_sibling(bool *out, const struct listing *l, const struct pl_descriptor *d,
+                            size_t share)
+{
+    const struct pl_health *h = l->choice.inventory;
+    struct pl_place place;
+    *out = false;
+    (void)pl_anchor_locate(&place, l->hsm->anchor, d, share);
+    const struct pl_health_vault *v = pl_health_vault_of(h, place.vault_id);
+    for (size_t i = 0; v && d->type == PL_KEY_RAW_SHARE && i < d->m.vaults.n; i++) {
+        struct pl_held *held;
+        PL_TRY(pl_held_find(&held, h, v, d->m.vaults.v[i].handle));
+        *out |= held && i != share;
+    }
+    return PL_OK;
+}
+
+/* Lists the handles of the descriptor, except for shares that would meet another. */
+static pl_err list_handles(struct listing *l, const struct pl_descriptor *d)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++) {
+        bool is_second;
+        PL_TRY(meets_sibling(&is_second, l, d, i));
+        pl_wr_bytes(is_second ? &l->withheld : &l->handles, PL_ARR(d->m.vaults.v[i].handle));
+    }
+    return pl_wr_end(&l->withheld);
+}
+
 static pl_err list_item(struct listing *l, struct pl_wanted_item *item)
 {
     struct saved s PL_CLEANUP(saved_free) = {0};
@@ -195,15 +234,16 @@ static pl_err list_item(struct listing *l, struct pl_wanted_item *item)
     if (s.rank)
         PL_TRY(pl_hsm_explain(pl_tracked_verify(l->hsm, pl_bytes_of(s.text)),
                               "the backup's descriptor of %s", item->name));
-    for (size_t i = 0; s.rank && i < s.d.m.vaults.n; i++)
-        pl_wr_bytes(&l->handles, PL_ARR(s.d.m.vaults.v[i].handle));
+    if (s.rank)
+        PL_TRY(list_handles(l, &s.d));
     if (!item->entry || item->application || !item->is_saved)
         return PL_OK;
     PL_EACH_PART(e, item->entry) {
         if (e != item->entry && e->key.verdict != PL_VERDICT_LOST)
             continue;
         PL_EACH_HOLDER(c, e)
-            pl_wr_bytes(&l->handles, PL_ARR(c->holder.handle));
+            if (!has_handle(&l->withheld, c->holder.handle))
+                pl_wr_bytes(&l->handles, PL_ARR(c->holder.handle));
     }
     return PL_OK;
 }
@@ -257,14 +297,6 @@ static pl_err give_name(struct listing *l, const struct pl_wanted_item *item)
 }
 
 /* ---- Copies that nobody has asked for -------------------------------------------------------- */
-
-static bool has_handle(const struct pl_wr *handles, const uint8_t *handle)
-{
-    for (size_t at = 0; at < handles->n; at += PL_HANDLE_BYTES)
-        if (memcmp(handles->p + at, handle, PL_HANDLE_BYTES) == 0)
-            return true;
-    return false;
-}
 
 /* The confirmation covers every copy that awaits one, also those of an abandoned restore. A data
  * owner's key is not among a vault's `held`, and only its owner can freeze it. */
@@ -499,8 +531,10 @@ static pl_err find_whole(struct pl_listed_outcome *out, const struct listing *l)
 pl_err pl_restore_listed(struct pl_listed_outcome *out, struct pl_hsm *hsm,
                          const struct pl_listed_order *order)
 {
-    struct listing l PL_CLEANUP(listing_free) = {
-        .hsm = hsm, .order = order, .handles = pl_wr_heap(HANDLES_BYTES)};
+    struct listing l PL_CLEANUP(listing_free) = {.hsm = hsm,
+                                                 .order = order,
+                                                 .handles = pl_wr_heap(HANDLES_BYTES),
+                                                 .withheld = pl_wr_heap(HANDLES_BYTES)};
     *out = (struct pl_listed_outcome){.plan = out->plan};
     pl_hsm_enter();
     PL_TRY(pl_restore_require_admin(hsm));

@@ -223,6 +223,14 @@ static bool restores_entry(const struct pl_saved_material *m, const struct pl_li
            may_be_superseded(c, item->name);
 }
 
+/* An administrator may have given a name to a tracked key of their own before the backup. That key
+ * must not hide the name, which the backup's pins give to another. */
+static bool has_survived(const struct pl_listed_choice *c, const struct pl_saved_material *m)
+{
+    const struct pl_health_entry *e = pl_listed_living(c, m->subject);
+    return e && (!e->label || e->has_lost_name || strcmp(e->key.name, m->name) == 0);
+}
+
 static bool restores(const struct pl_saved_material *m, const struct pl_listed_choice *c,
                      const struct pl_wanted_item *item)
 {
@@ -232,7 +240,7 @@ static bool restores(const struct pl_saved_material *m, const struct pl_listed_c
         return !*m->name;
     if (item->entry)
         return restores_entry(m, c, item);
-    if (!is_called(m->name, item->name) || !pl_saved_is_key(m) || pl_listed_living(c, m->subject))
+    if (!is_called(m->name, item->name) || !pl_saved_is_key(m) || has_survived(c, m))
         return false;
     if (item->digits)
         return memcmp(m->subject, item->subject, item->digits / 2) == 0;

@@ -1,6 +1,7 @@
 /* Adding the replicas that a new key lacks, during its creation or before a later use. */
 #include "client/creation/first_replicas.h"
 #include "client/creation/new_key.h"
+#include "client/shares/tracking.h"
 
 enum { RETRY_MS = 1000 };
 
@@ -69,6 +70,8 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
     pl_sync_defer(c.record, false);
     if (e != PL_OK && first && first->has_alternative && !pl_copy_is_known(c.plan.copy))
         return e; /* nobody can use a pending key, so its creator may still abandon it */
+    if (pending && !c.record)
+        PL_TRY(pl_tracking_add_key(hsm, c.path, pl_wr_span(&c.stored.text), (struct pl_span){}));
     if (pending)
         PL_TRY(pl_hsm_explain(pl_file_move(c.file, c.path), "%s", c.path));
     if (pending)

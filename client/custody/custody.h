@@ -194,6 +194,9 @@ static inline struct pl_location *pl_location_of(const struct pl_custody *c,
 bool pl_run_is_administrator(const struct pl_run *run);
 /* For pl_custody_open(): makes the key's files those of its record, before they are read. */
 PL_CHECKED pl_err pl_custody_open_record(struct pl_custody *c);
+/* Brings the descriptor of a tracked typed key up to date, after a repair has changed its record.
+ */
+PL_CHECKED pl_err pl_custody_follow_tracked(struct pl_custody *c);
 /* Before an action: makes sure that the team's record says what the files do, and that no other
  * desk acts. `moves`: the descriptor will change, so the caller must be able to write the record.
  */

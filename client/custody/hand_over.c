@@ -1,4 +1,5 @@
 /* The commands that move a key or a share from one vault to another, and remove the old copy. */
+#include "client/custody/apart.h"
 #include "client/custody/threshold.h"
 
 #include <string.h>
@@ -127,7 +128,8 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
     c->plan.moves = true;
     if (pl_custody_left(&left, c, PL_PART_TRANSFER) && left.obstacle)
         return pl_left_fail(&left);
-    return PL_OK;
+    PL_TRY(pl_custody_check_provider(c, source, &pl_location_of(c, target)->replica.place));
+    return pl_custody_note_machines(c, source, target);
 }
 
 static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
@@ -178,6 +180,7 @@ static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, const 
     struct pl_threshold_outcome outcome = {};
     struct pl_run *run = c->run;
     const char *key = c->order.key;
+    PL_TRY(pl_custody_check_provider(c, pl_custody_holder(c, m->o.from), m->target));
     pl_custody_close(c);
     PL_TRY(pl_threshold_reshare(&outcome, run, key, &order));
     *out = PL_HANDED_OVER_MOVED;

@@ -343,6 +343,7 @@ pl_err pl_custody_open(struct pl_custody *c, struct pl_run *run,
     PL_TRY(pl_custody_open_record(c));
     PL_TRY(read_descriptor(c));
     PL_TRY(pl_custody_verify(c, pl_wr_span(&c->stored.text)));
+    PL_TRY(pl_custody_follow_tracked(c));
     snprintf(c->name, sizeof(c->name), "%s", c->stored.d.m.name);
     c->order.name = c->name;
     return pl_custody_load(c);

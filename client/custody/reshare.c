@@ -3,6 +3,7 @@
  *
  * Nothing touches the old shares before the new descriptor is stored. After an interruption, a
  * complete set of new shares is used, and an incomplete or outdated one is retired in its turn. */
+#include "client/custody/apart.h"
 #include "client/custody/reshare.h"
 #include "client/custody/item.h"
 #include "client/hsm/hsm.h"
@@ -480,6 +481,7 @@ static pl_err make_shares(struct pl_reshare *r)
                                        .vouchers = r->as.vouchers,
                                        .preference = c->preference,
                                        .keeps_apart = r->keeps_apart,
+                                       .tolerated = r->tolerated,
                                        .announce = announces(r) ? announce : NULL,
                                        .predecessor = inherits_holds(r) ? find_predecessor : NULL,
                                        .arg = r};
@@ -549,7 +551,10 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
             m->place[r->o.places++] = c->run->place[i];
     PL_TRY(begin(r, c));
     PL_TRY(resume(r));
-    return lost && !satisfies_order(r) ? replace_shares(r) : PL_OK;
+    if (!lost || satisfies_order(r))
+        return PL_OK;
+    PL_TRY(pl_custody_tolerated(&r->tolerated, c));
+    return replace_shares(r);
 }
 
 /* Returns a refusal with the vault's own words, which say who may export the secret, or NULL. A

@@ -18,6 +18,7 @@ struct pl_reshare {
     struct pl_tracking tracking;
     uint8_t policy[32];       /* pl_policy_common() of the new shares */
     bool keeps_apart;         /* as in struct pl_resplit */
+    unsigned tolerated;       /* as in struct pl_choice_rule */
     struct pl_report report;  /* for the caller */
     struct pl_report ignored; /* of steps whose failure is no error */
 };

@@ -1,5 +1,7 @@
 /* Where the custody loop meets the record of a team's key. */
 #include "client/custody/custody.h"
+#include "client/records/kinds/followed.h"
+#include "client/shares/tracking.h"
 
 #include <string.h>
 
@@ -67,6 +69,31 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     return fresh ? PL_OK : pull_and_take(c, patience_ms);
 }
 
+/* An urgent freeze does not wait for the records, and searches for further copies instead. */
+pl_err pl_custody_follow_tracked(struct pl_custody *c)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    const struct pl_custody_order *o = &c->order;
+    char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
+    if (c->record || !*c->path || o->slot || o->pending || o->urgent ||
+        pl_store_locate(folder, name, c->path) || pl_store_former_kind(c->path) != PL_STORE_OTHER)
+        return PL_OK;
+    const pl_err e = pl_followed_fetch(&text, c->run->hsm, pl_wr_span(&c->stored.text));
+    if (pl_err_may_pass(e) && c->stored.locked)
+        return e;
+    const bool is_newer = e == PL_OK &&
+                          !pl_span_eq(pl_wr_span(&text), pl_wr_span(&c->stored.d.copy)) &&
+                          pl_custody_verify(c, pl_wr_span(&text)) == PL_OK;
+    pl_hsm_enter();
+    if (!is_newer)
+        return PL_OK;
+    c->moved = o->text.n > 0;
+    if (!c->stored.locked)
+        return pl_stored_set(&c->stored, pl_wr_span(&text));
+    return pl_hsm_explain(pl_stored_replace(&c->stored, pl_wr_span(&text), PL_FILE_REPLACE), "%s",
+                          c->file);
+}
+
 pl_err pl_custody_hold(struct pl_custody *c, bool moves)
 {
     if (c->record)
@@ -107,6 +134,8 @@ pl_err pl_custody_survey_current(struct pl_custody *c)
 pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text)
 {
     PL_TRY(pl_custody_hold(c, true));
+    if (!c->record && !c->order.pending) /* first, since a typed key's file follows the record */
+        PL_TRY(pl_tracking_update(c->run->hsm, text));
     PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, text, PL_FILE_REPLACE), "%s", c->file));
     return pl_sync_keep(c->record);
 }

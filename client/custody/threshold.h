@@ -48,14 +48,15 @@ PL_CHECKED pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custo
 
 /* ---- threshold_selection.c ------------------------------------------------------------------- */
 
-/* The rule's k for a reshare of `old`. It is 0 if passing over a successor would need the team's
- * quorum: for a key with subkeys, in a forced reshare, and while the predecessor is listed. */
-size_t pl_selection_provider_limit(const struct pl_run *run, size_t k,
-                                   const struct pl_membership *old, bool forced);
+/* Returns whether passing over a successor in a reshare of `old` would need the team's quorum: for
+ * a key with subkeys, in a forced reshare, and while the predecessor is listed. */
+bool pl_selection_is_bound(const struct pl_run *run, const struct pl_membership *old, bool forced);
 /* Begins a choice of members on distinct machines. Candidate i is place i of the probed run, and
  * the caller says which are usable and ranks them. */
 void pl_selection_begin(struct pl_choice *out, const struct pl_run *run,
                         struct pl_choice_rule rule);
+/* SPLIT_FEW, explained, if the best candidates would give a cloud provider k members. */
+PL_CHECKED pl_err pl_selection_require_apart(const struct pl_choice *s);
 /* Chooses the members. SPLIT_FEW, explained, unless there are `least` and enough vendors. */
 PL_CHECKED pl_err pl_selection_fill(struct pl_choice *s, size_t least);
 /* UNLOCK_THRESHOLD if fewer than k vaults can open the others' roots. */

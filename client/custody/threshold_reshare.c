@@ -1,4 +1,5 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
+#include "client/custody/apart.h"
 #include "client/custody/threshold.h"
 #include "base/message.h"
 #include "client/use_document.h"
@@ -270,10 +271,13 @@ static pl_err choose_members(struct reshare *r)
         return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
                                               "members; unfreeze it first");
     r->n = (unsigned)n;
-    const struct pl_choice_rule rule = {
-        .n = n,
-        .vendors = r->ceremony.m.vendors,
-        .k = pl_selection_provider_limit(r->c->run, k, &r->view.m, r->ceremony.m.has_absent)};
+    struct pl_choice_rule rule = {
+        .n = n, .vendors = r->ceremony.m.vendors, .k = k, .keeps_apart = r->repairs};
+    const bool is_bound = pl_selection_is_bound(r->c->run, &r->view.m, r->ceremony.m.has_absent);
+    if (r->repairs)
+        PL_TRY(pl_custody_tolerated(&rule.tolerated, r->c));
+    else if (is_bound)
+        rule.k = 0;
     pl_selection_begin(&s, r->c->run, rule);
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
@@ -289,8 +293,10 @@ static pl_err choose_members(struct reshare *r)
                               s.n, n);
     PL_EACH_COPY(copy, &r->c->plan)
         describe_candidate(&s, r, copy);
+    if (r->repairs && is_bound)
+        PL_TRY(pl_selection_require_apart(&s));
     const pl_err e = pl_selection_fill(&s, n);
-    if (e != PL_OK && s.n < n && r->view.m.encrypts)
+    if (e != PL_OK && s.n < n && r->view.m.encrypts && !s.kept_apart)
         return explain_vacancy(e, r);
     PL_TRY(e);
     number_members(r, &s);

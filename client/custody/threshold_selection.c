@@ -2,17 +2,16 @@
 #include "client/custody/threshold.h"
 #include "client/vault_list/list.h"
 
-size_t pl_selection_provider_limit(const struct pl_run *run, size_t k,
-                                   const struct pl_membership *old, bool forced)
+bool pl_selection_is_bound(const struct pl_run *run, const struct pl_membership *old, bool forced)
 {
     const struct pl_anchor *a = run->anchor;
     for (unsigned i = 1; a->team && a->follows && i <= old->n; i++) {
         const uint8_t *id = pl_membership_id(old, i);
         const bool listed = pl_run_find(run, id) < run->places;
         if (pl_vault_list_successor(a->list, id) && (old->encrypts || forced || listed))
-            return 0;
+            return true;
     }
-    return k;
+    return false;
 }
 
 void pl_selection_begin(struct pl_choice *out, const struct pl_run *run, struct pl_choice_rule rule)
@@ -24,11 +23,29 @@ void pl_selection_begin(struct pl_choice *out, const struct pl_run *run, struct 
             out->candidate[i] = pl_candidate_of(&run->claims[i]);
 }
 
+static pl_err refuse_exposure(void)
+{
+    return pl_hsm_explain(PL_FAIL(SPLIT_FEW),
+                          "a new member would let one cloud provider use this key; replace that "
+                          "vault by one elsewhere, or accept it with `pleiad key reshare`");
+}
+
+pl_err pl_selection_require_apart(const struct pl_choice *s)
+{
+    struct pl_choice apart = *s, best = *s;
+    best.rule.k = 0;
+    pl_choose_vaults(&apart);
+    pl_choose_vaults(&best);
+    return apart.set == best.set ? PL_OK : refuse_exposure();
+}
+
 pl_err pl_selection_fill(struct pl_choice *s, size_t least)
 {
     char names[PL_DETAIL_SIZE / 2] = "";
     struct pl_wr w = pl_wr_fixed(names, sizeof(names) - 1);
     pl_choose_vaults(s);
+    if (s->n < least && s->kept_apart)
+        return refuse_exposure();
     if (s->n < least)
         return pl_hsm_explain(
             PL_FAIL(SPLIT_FEW),

@@ -73,10 +73,11 @@ struct pl_health_vault {
     const char *detail;
     unsigned witnesses, witnesses_needed;
     bool witnessed_by_peers, host_readable;
-    const char *refusal; /* why peers refuse its generation; NULL: none does */
-    const char *vendor;  /* NULL until it has answered */
-    uint8_t machine[32]; /* SHA-256 of its platform id, once it has answered */
-    int64_t certified_s; /* when its machine's certificate expires; 0: never, or unknown */
+    const char *refusal;          /* why peers refuse its generation; NULL: none does */
+    const char *vendor;           /* NULL until it has answered */
+    const struct pl_hosts *hosts; /* of a member: as in struct pl_health */
+    uint8_t machine[32];          /* SHA-256 of its platform id, once it has answered */
+    int64_t certified_s;          /* when its machine's certificate expires; 0: never, or unknown */
     const struct pl_claims *claims; /* NULL until it has answered */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
@@ -174,6 +175,8 @@ struct pl_health_entry {
     uint64_t created_us;      /* of a KV secret; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
     bool has_lost_name;       /* see pl_tracked_has_lost_name() */
+    bool is_followed;         /* see pl_tracked_is_followed() */
+    bool is_twin;             /* it is tracked, and a named key has the same copies */
     bool is_abandoned_key;    /* see pl_tracked_is_abandoned_key() */
     bool outlasts;            /* it is tracked, and its later shares are all lost or deleted */
     bool is_outlasted;        /* it has ended, and frozen earlier shares remain */
@@ -299,6 +302,7 @@ struct pl_health {
     struct pl_advice_groups *groups; /* only in pl_health_advise() */
     struct pl_steps steps;
     struct pl_wr unchanged; /* as in struct pl_sync_order */
+    struct pl_hosts *hosts; /* the team's memo of providers; NULL: it was not read */
 };
 
 /* ---- health.c -------------------------------------------------------------------------------- */
@@ -497,7 +501,8 @@ bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_e
  * team can replace that of a typed key that has lost its name. */
 static inline bool pl_entry_is_users(const struct pl_health_entry *e)
 {
-    return e->key.outside && (!e->has_lost_name || e->overlaps || e->kind == PL_KIND_SPLIT);
+    const bool record_leads = e->has_lost_name || e->is_followed;
+    return e->key.outside && (!record_leads || e->overlaps || e->kind == PL_KIND_SPLIT);
 }
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);

@@ -251,11 +251,33 @@ static bool has_copy(const struct pl_health_entry *item, const struct pl_copy_he
  * another. */
 static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entry *e)
 {
-    if (!e->label || !(pl_entry_is_unfinished_split(e) || e->has_lost_name))
+    const bool needs_repair = e->is_followed && (e->lacks_copy || e->key.repairable);
+    if (!e->label || !(pl_entry_is_unfinished_split(e) || e->has_lost_name || needs_repair))
         return;
     PL_EACH_HOLDER(c, e)
         for (size_t i = 0; i < h->entries; i++)
             e->overlaps |= h->entry[i] != e && has_copy(h->entry[i], c);
+}
+
+/* Returns whether this tracked item has since become a named key, because somebody has put its
+ * descriptor into a folder. It must then be listed and repaired only once. */
+static bool has_become_named(const struct pl_health *h, struct kin kin,
+                             const struct pl_health_entry *e)
+{
+    if (!e->label || e->has_lost_name || e->key.item_class == PL_ITEM_DISK)
+        return false;
+    for (size_t i = kin.first; i < kin.end; i++) {
+        const struct pl_health_entry *named = h->entry[i];
+        if (named->key.outside || named->key.verdict == PL_VERDICT_LOST ||
+            pl_kinship(&named->lineage, &e->lineage) != PL_KIN_SAME)
+            continue;
+        bool has_all = true;
+        PL_EACH_HOLDER(c, e)
+            has_all &= !pl_holder_is_current(c) || has_copy(named, c);
+        if (has_all)
+            return true;
+    }
+    return false;
 }
 
 static bool has_shown_copy(const struct pl_health_entry *e)
@@ -282,15 +304,19 @@ void pl_health_arrange(struct pl_health *h)
     for (struct kin kin = {0}; kin.end < h->entries; kin.first = kin.end) {
         while (kin.end < h->entries && by_kin(h->entry[kin.first], h->entry[kin.end]) == 0)
             kin.end++;
-        for (size_t i = kin.first; i < kin.end; i++)
+        for (size_t i = kin.first; i < kin.end; i++) {
+            h->entry[i]->is_twin = has_become_named(h, kin, h->entry[i]);
             if (h->entry[i]->label)
                 place_generation(h, kin, h->entry[i]);
+        }
     }
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
-        if (!is_obsolete(e))
+        if (!is_obsolete(e) && !e->is_twin)
             continue;
         h->entry[i] = h->entry[--h->entries];
+        if (e->is_twin)
+            continue;
         e->next = h->obsolete;
         h->obsolete = e;
     }

@@ -1,4 +1,5 @@
 /* Whether the vaults can rebuild the shares of a split secret, and who must otherwise do so. */
+#include "client/inventory/providers.h"
 #include "client/inventory/problem.h"
 #include "client/shares/rebuild.h"
 #include "client/vault_list/team.h"
@@ -53,14 +54,64 @@ static bool had_other_share(const struct pl_health_entry *e, const struct pl_cop
     return false;
 }
 
+void pl_entry_exposure(struct pl_exposure *out, const struct pl_hosts *hosts,
+                       const struct pl_health_entry *e)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {};
+    *out = (struct pl_exposure){.k = e->need.to_survive, .n = e->key.holders};
+    out->n = out->n < PL_VAULTS_MAX ? out->n : PL_VAULTS_MAX;
+    if (pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) == PL_OK)
+        pl_exposure_of(out, hosts, &d);
+    PL_EACH_HOLDER(c, e)
+        if (pl_holder_is_current(c))
+            pl_exposure_add(out, (size_t)(c - e->copy), c->vault->vendor);
+}
+
 bool pl_entry_bars_successor(const struct pl_health_entry *e, const struct pl_copy_health *lost)
 {
-    const char *holder[PL_CARDS_MAX] = {0};
-    for (size_t i = 0; i < e->key.holders && i < PL_CARDS_MAX; i++)
-        holder[i] = pl_holder_is_current(&e->copy[i]) ? e->copy[i].vault->vendor : NULL;
-    return had_other_share(e, lost) ||
-           (!e->value_version &&
-            pl_share_would_expose(holder, e->need.to_survive, lost->vault->vendor));
+    struct pl_exposure x;
+    if (had_other_share(e, lost))
+        return true;
+    if (e->value_version || !pl_is_provider(lost->vault->vendor))
+        return false;
+    pl_entry_exposure(&x, lost->vault->hosts, e);
+    return pl_exposure_grows(&x, (size_t)(lost - e->copy), lost->vault->vendor);
+}
+
+static bool has_vault_at_provider(const struct pl_health *h)
+{
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (pl_is_provider(h->vault[i]->vendor))
+            return true;
+    return false;
+}
+
+pl_err pl_health_read_hosts(struct pl_health *h)
+{
+    h->hosts = pl_health_alloc(h, sizeof(*h->hosts));
+    PL_REQUIRE(h->hosts, NO_MEMORY);
+    for (size_t i = 0; i < h->summary.members; i++)
+        h->vault[i]->hosts = h->hosts;
+    return pl_hosts_read(h->hosts, h->hsm);
+}
+
+void pl_health_recall_hosts(struct pl_health *h)
+{
+    if (has_vault_at_provider(h) && !h->summary.records_unread)
+        (void)!pl_health_read_hosts(h); /* the providers of silent vaults then stay unknown */
+}
+
+pl_err pl_health_remember_hosts(const struct pl_health *h, struct pl_hsm *hsm)
+{
+    struct pl_hosts news = {};
+    if (!pl_register_exists(hsm) || !has_vault_at_provider(h))
+        return PL_OK;
+    for (size_t i = 0; i < h->summary.members; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        if (v->vendor && !pl_hosts_find(h->hosts, v->place.vault_id))
+            pl_hosts_add(&news, v->place.vault_id, pl_provider_parse(pl_span_str(v->vendor)));
+    }
+    return news.n ? pl_hosts_merge(hsm, &news) : PL_OK;
 }
 
 bool pl_entry_cards_allow_rebuild(const struct pl_health_entry *e)

@@ -139,6 +139,7 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         if ((*out)->has_lost_name)
             (*out)->key.name = pl_health_text(s->report, "%s%s", PL_KEY_SHOWN(d.m.name),
                                               (*out)->label + strlen(d.m.name));
+        (*out)->is_followed = pl_tracked_is_followed(&t, &d);
         (*out)->is_abandoned_key = pl_tracked_is_abandoned_key(&t);
         (*out)->key.descriptor = pl_bytes_of(pl_health_keep(s->report, t.descriptor));
     }

@@ -11,6 +11,7 @@
 #include "client/inventory/owners.h"
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
+#include "client/inventory/providers.h"
 #include "client/inventory/sources.h"
 
 #include <stdio.h>
@@ -245,6 +246,8 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));
+    if (!only_keys)
+        pl_health_recall_hosts(h);
     PL_TRY(pl_owners_add_items(h));
     PL_TRY(pl_customers_find(&s));
     PL_TRY(pl_sources_add_items(&s));

@@ -11,6 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool is_typed(struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {};
+    return pl_descriptor_read(&d, NULL, descriptor) == PL_OK && d.type != PL_KEY_RAW_SHARE;
+}
+
 /* Whoever tracks a descriptor has it from its user, so an unfinished split or an abandoned new key
  * is in use after all. */
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
@@ -30,6 +36,8 @@ static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_track
         old.history.stage = PL_SPLIT_IN_USE;
     if (next)
         next->history = old.history;
+    if (next && !next->history.recorded_s && is_typed(next->descriptor))
+        next->history.recorded_s = pl_app_now().latest_s; /* see pl_tracked_is_followed() */
     return pl_tracked_write(&reg, &cell, next);
 }
 

@@ -271,8 +271,7 @@ static struct pl_hsm_result *await_following(struct pl_hsm_key *key, const struc
         pl_engine_is_current(key->hsm->engine) || !pl_register_exists(key->hsm))
         return r;
     /* A repair names a successor in the record, however recently that was read. */
-    const bool outdated =
-        pl_err_code(r->error) == PL_E_NOT_A_MEMBER && (key->opened->path || key->opened->fetched);
+    const bool outdated = pl_err_code(r->error) == PL_E_NOT_A_MEMBER && !key->opened->grant;
     const bool unfinished = key->threshold && pl_err_code(r->error) == PL_E_RESHARE_UNFINISHED;
     if (unfinished)
         pl_joint_finish_ceremony(key, key->hsm);

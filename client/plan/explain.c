@@ -103,8 +103,8 @@ static const struct {
                               "`pleiad profile stage --vault` and `pleiad profile promote`, or "
                               "`pleiad key replicate --update-policy`"},
     [PL_LEFT_MACHINE] = {PL_E_PLATFORM_TWICE,
-                         "vault %s holds another share on the target's machine; if that is an old "
-                         "copy, destroy it first with `pleiad key hand-over --destroy-source`"},
+                         "vault %s holds another share on the target's machine; choose another "
+                         "target, or use `pleiad key reshare` instead"},
     [PL_LEFT_MACHINE_HIDDEN] = {PL_E_NET_DEADLINE,
                                 "vault %s holds another share, and may be on the target's machine; "
                                 "try again when it answers, and only if it is lost for good, "

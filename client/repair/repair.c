@@ -4,6 +4,7 @@
 #include "client/custody/owners_repair.h"
 #include "client/custody/recall.h"
 #include "client/creation/create.h"
+#include "client/inventory/providers.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
@@ -481,6 +482,8 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     each->total += pl_repair_tracked(r);
     each->total += review(r, true, true);
     pl_repair_untrack_deleted(r);
+    if (r->maintains && !r->order.dry_run) /* after a failure, the next repair does it */
+        (void)!pl_health_remember_hosts(r->inventory, r->run.hsm);
     if (!r->order.dry_run)
         pl_deletions_expire(r->run.hsm, r->inventory);
     return keep_owners(r, each);

@@ -84,7 +84,7 @@ static void finish_restriction(struct repair *r, const struct pl_health_entry *e
     pl_job_finish(&j);
 }
 
-/* ---- Keys that have lost their names --------------------------------------------------------- */
+/* ---- Typed keys ------------------------------------------------------------------------------ */
 
 /* The descriptor in a tracked record, as the slot of the custody loop. */
 struct recorded {
@@ -128,7 +128,7 @@ static pl_err remove_notes(const char *path)
 
 /* The loop keeps its lock and its notes beside `path`. It finds the copies of an interrupted run
  * without those notes, which another folder's changes would make outdated. */
-static pl_err settle_nameless(struct job *j, struct recorded *record)
+static pl_err settle_typed(struct job *j, struct recorded *record)
 {
     const struct repair *r = j->repair;
     char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
@@ -163,7 +163,7 @@ static bool is_ours_to_repair(const struct pl_health_entry *e)
            e->key.verdict != PL_VERDICT_LOST && (e->lacks_copy || e->key.repairable);
 }
 
-static void repair_nameless(struct repair *r, struct pl_health_entry *e)
+static void repair_typed(struct repair *r, struct pl_health_entry *e)
 {
     struct job j = {.repair = r, .event.key = e->key.name, .item = e};
     struct recorded record PL_CLEANUP(recorded_free) = {
@@ -171,7 +171,7 @@ static void repair_nameless(struct repair *r, struct pl_health_entry *e)
         .hsm = r->run.hsm,
         .name = e->source,
         .text = pl_wr_heap(PL_DESCRIPTOR_MAX)};
-    pl_job_report_failure(&j, "", settle_nameless(&j, &record));
+    pl_job_report_failure(&j, "", settle_typed(&j, &record));
     pl_custody_close(&j.custody);
     pl_run_end(&j.renewed);
     e->lacks_copy = false; /* whatever is left has been reported */
@@ -264,7 +264,7 @@ static bool keep_up_teams_item(struct rebuilds *all, struct pl_health_entry *e)
     else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
         add_rebuild(all, e);
     else if (is_ours_to_repair(e))
-        repair_nameless(r, e);
+        repair_typed(r, e);
     else
         return false;
     return true;

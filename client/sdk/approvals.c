@@ -1,8 +1,8 @@
 /* The actions on approvals. A request travels as the text of its file. */
 #include "client/sdk/manage.h"
 #include "private/access.h"
-#include "private/inventory.h"
 #include "private/overtaken.h"
+#include "private/signer_checks.h"
 
 #include <string.h>
 
@@ -27,16 +27,6 @@ pl_err pl_manage_approval_request(struct pl_manage_call *c)
     PL_TRY(pl_admin_request(c->admin, &spec, &a));
     put_approval(c, a);
     return PL_OK;
-}
-
-/* As in `pleiad approval sign`, signing also works without the vaults. */
-static pl_err check_pins(const struct pl_approval *a, struct pl_hsm *hsm)
-{
-    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
-    if (!hsm->anchor->team || !pl_approval_ends_pins(a) ||
-        pl_inventory_take(&inventory, hsm, NULL) != PL_OK)
-        return PL_OK;
-    return pl_approval_check_pins(a, inventory);
 }
 
 /* A roster needs checks that only the command makes, such as those of the custodians' keys. */
@@ -80,7 +70,7 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
         return pl_hsm_explain(
             PL_FAIL(APPROVAL_FILE),
             "`seen` is not this request's statement_sha256; read it with approval.show");
-    PL_TRY(check_pins(a, c->hsm));
+    PL_TRY(pl_signer_check(&a, 1, c->hsm, PL_CHECK_ALL));
     PL_TRY(pl_approval_check_overtaken(a, c->hsm));
     PL_TRY(pl_manage_signer(&key, c));
     PL_TRY(pl_approval_sign(a, key));

@@ -28,10 +28,16 @@ const char *pl_choice_provider(const struct pl_choice *c)
     return NULL;
 }
 
-/* Once one provider has k shares, no further choice can prevent that. */
-bool pl_choice_is_exposed_by(const struct pl_choice *c, const char *vendor)
+/* Returns whether a further vault of this vendor would be the first to give a cloud provider k
+ * shares. For a new key that no longer matters once another provider has that many. */
+static bool is_exposed_by(const struct pl_choice *c, const char *vendor)
 {
-    return reaches_k(c, vendor, 1) && !pl_choice_provider(c);
+    if (!reaches_k(c, vendor, 1))
+        return false;
+    if (!c->rule.keeps_apart)
+        return !pl_choice_provider(c);
+    return !reaches_k(c, vendor, 0) &&
+           !(c->rule.tolerated >> pl_provider_parse(pl_span_str(vendor)) & 1);
 }
 
 static bool is_taken(const struct pl_choice *c, size_t i)
@@ -58,7 +64,7 @@ bool pl_choice_add(struct pl_choice *c, size_t i)
 /* How much a candidate's vendor counts against it, before its rank is considered. */
 static size_t penalty_of(const struct pl_choice *c, const struct pl_candidate *v)
 {
-    if (!v->exempt && pl_choice_is_exposed_by(c, v->vendor))
+    if (!v->exempt && is_exposed_by(c, v->vendor))
         return EXPOSING;
     return c->rule.balances || c->vendors < c->rule.vendors ? count_vendor(c, v->vendor) : 0;
 }

@@ -20,8 +20,9 @@ struct pl_choice_rule {
     size_t vendors; /* a further vendor comes first until there are this many */
     size_t k;       /* unless 0, a vault that would give a cloud provider k shares comes last */
     bool distinct_machines;
-    bool balances;    /* the vendor with the fewest vaults so far always comes first */
-    bool keeps_apart; /* a vault that would give a cloud provider k shares is never taken */
+    bool balances;      /* the vendor with the fewest vaults so far always comes first */
+    bool keeps_apart;   /* a vault that would give a cloud provider k shares is never taken */
+    unsigned tolerated; /* with keeps_apart: except for these, as by pl_exposure_tolerated() */
 };
 
 /* Zero it, and then set the first three fields. */
@@ -44,8 +45,6 @@ void pl_choose_vaults(struct pl_choice *c);
 bool pl_choice_add(struct pl_choice *c, size_t i);
 /* A cloud provider that hosts rule.k of the chosen vaults, or NULL. */
 const char *pl_choice_provider(const struct pl_choice *c);
-/* Whether a further vault of this vendor would be the first to give a cloud provider k shares. */
-bool pl_choice_is_exposed_by(const struct pl_choice *c, const char *vendor);
 /* pl_choose_vaults() for n replicas, among `places` vaults that differ only in being usable. */
 uint64_t pl_choose_replicas(uint64_t usable, size_t places, size_t start, size_t n);
 

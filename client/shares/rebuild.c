@@ -1,5 +1,5 @@
 #include "client/shares/rebuild.h"
-#include "client/shares/choice.h"
+#include "client/shares/exposure.h"
 #include "client/hsm/round.h"
 #include "client/split.h"
 #include "client/store/kv_names.h"
@@ -83,18 +83,6 @@ bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descri
             (!pl_roster_vault(roster, origin) && pl_roster_succeeds(roster, origin, now.vault_id));
     }
     return takes;
-}
-
-bool pl_share_would_expose(const char *const holder[static PL_CARDS_MAX], unsigned k,
-                           const char *target)
-{
-    struct pl_choice c = {.rule.k = k, .candidates = PL_CARDS_MAX};
-    for (size_t i = 0; i < PL_CARDS_MAX; i++) {
-        c.candidate[i].vendor = holder[i];
-        if (holder[i])
-            pl_choice_add(&c, i);
-    }
-    return target && pl_choice_is_exposed_by(&c, target);
 }
 
 /* ---- Rounds ---------------------------------------------------------------------------------- */
@@ -327,11 +315,15 @@ static pl_err try_helpers(struct pl_wr *failed, struct run *r, size_t lost)
 /* A KV value is exempt, since no command could accept the exposure by resharing it. */
 static pl_err check_provider(const struct run *r, const struct pl_descriptor *d, size_t lost)
 {
-    const char *holder[PL_CARDS_MAX] = {0}, *target = pl_claims_vendor(&r->claims[lost]);
+    const char *target = pl_claims_vendor(&r->claims[lost]);
+    struct pl_exposure x;
+    if (r->holders & bit(lost) || !pl_is_provider(target) ||
+        pl_kv_name_kind(pl_span_str(d->m.name)) != PL_KV_OTHER)
+        return PL_OK;
+    PL_TRY(pl_exposure_read(&x, r->hsm, d));
     for (uint64_t set = r->holders; set; set &= set - 1)
-        holder[first_of(set)] = pl_claims_vendor(&r->claims[first_of(set)]);
-    if (holder[lost] || pl_kv_name_kind(pl_span_str(d->m.name)) != PL_KV_OTHER ||
-        !pl_share_would_expose(holder, r->relay.terms.k, target))
+        pl_exposure_add(&x, first_of(set), pl_claims_vendor(&r->claims[first_of(set)]));
+    if (!pl_exposure_grows(&x, lost, target))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(SHARE_CARDS), "that share would let %s read the secret", target);
 }

@@ -30,11 +30,6 @@ bool pl_cards_are_possible(const struct pl_anchor *a, size_t n);
  * created, or at that successor. */
 bool pl_descriptor_takes_cards(const struct pl_anchor *a, const struct pl_descriptor *d);
 
-/* Whether a share at the vendor `target` would let a cloud provider read a secret that none can
- * read now. `holder` has the vendor of each share, or NULL. */
-bool pl_share_would_expose(const char *const holder[static PL_CARDS_MAX], unsigned k,
-                           const char *target);
-
 /* Both fail with SHARE_CARDS if only a reshare can help.
  * Has the holders store each other's cards and machines. The first time, it needs all of them. */
 PL_CHECKED pl_err pl_shares_exchange_cards(struct pl_hsm *hsm, const struct pl_descriptor *d);

@@ -5,8 +5,11 @@
 #include "client/place.h"
 #include "client/records/kinds/application.h"
 #include "client/records/sync/sync.h"
+#include "client/records/kinds/wanted.h"
 #include "client/split.h"
+#include "client/store/store.h"
 #include "client/vault_list/team.h"
+#include "private/tracking.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +21,13 @@ struct record {
     struct pl_cell cell;
     struct pl_tracked tracked; /* zeros: there is none */
     char label[PL_TRACKED_LABEL_MAX + 1];
+    const char *folder; /* NULL: it is a team's record */
+    struct pl_wr file;
 };
 
 static void record_free(struct record *r)
 {
+    pl_wr_free(&r->file);
     pl_cell_free(&r->cell);
     pl_register_close(&r->reg);
     pl_descriptor_free(&r->d);
@@ -35,13 +41,59 @@ static pl_err read_record(struct record *r, struct pl_hsm *hsm, struct pl_span d
     return pl_tracked_read(&r->tracked, &r->reg, &r->cell);
 }
 
-/* An application gives many disks the same name, so a label ends with the first split's id. */
+static pl_err read_file(struct record *r, const char *folder, struct pl_span descriptor)
+{
+    char path[PL_HSM_PATH_SIZE];
+    r->folder = folder;
+    r->file = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_descriptor_read(&r->d, NULL, descriptor));
+    pl_tracked_name(r->cell.name, &r->d);
+    PL_TRY(pl_store_path(path, folder, r->cell.name, PL_STORE_TRACKED));
+    if (!pl_file_there(path))
+        return PL_OK;
+    PL_TRY(pl_hsm_explain(pl_file_read(&r->file, path, PL_DESCRIPTOR_MAX), "%s", path));
+    if (!pl_tracked_parse(&r->tracked, pl_wr_span(&r->file)))
+        r->tracked = (struct pl_tracked){};
+    return PL_OK;
+}
+
+static pl_err read_either(struct record *r, const struct pl_tracking *t, struct pl_span descriptor)
+{
+    return t->hsm ? read_record(r, t->hsm, descriptor) : read_file(r, t->folder, descriptor);
+}
+
+static pl_err write_either(struct record *r)
+{
+    struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    if (!r->folder)
+        return pl_tracked_write(&r->reg, &r->cell, &r->tracked);
+    if (r->d.type != PL_KEY_RAW_SHARE) /* nobody follows a file; see pl_tracked_is_followed() */
+        r->tracked.history.recorded_s = 0;
+    PL_TRY(pl_tracked_format(&contents, &r->tracked));
+    PL_TRY(pl_store_create(r->folder, false));
+    return pl_store_write(r->folder, r->cell.name, pl_store_row(PL_STORE_TRACKED)->suffix, NULL,
+                          pl_wr_span(&contents));
+}
+
+/* Returns the application or member that writes the record, or "" for a sole owner. */
+static const char *maker_of(const struct record *r, const struct pl_tracking *t)
+{
+    if (r->reg.as)
+        return r->reg.as->application;
+    const struct pl_roster_member *member =
+        t->hsm ? pl_anchor_member(t->hsm->anchor, t->hsm->app) : NULL;
+    return member ? member->name : "";
+}
+
+/* A label begins with its maker, so that it is never taken for a named key. An application gives
+ * many disks the same name, so it ends with the first split's id. */
 static void start_record(struct record *r, const struct pl_tracking *t)
 {
+    const char *maker = maker_of(r, t);
     char id[9];
-    pl_hex(id, pl_span(r->d.m.split_id, 4));
-    (void)snprintf(r->label, sizeof(r->label), "%s/%s-%s", r->reg.as ? r->reg.as->application : "",
-                   r->d.m.name, id);
+    pl_hex(id, pl_span(pl_wanted_id(&r->d), 4));
+    (void)snprintf(r->label, sizeof(r->label), "%s%s%s-%s", maker, *maker ? "/" : "", r->d.m.name,
+                   id);
     r->tracked = (struct pl_tracked){pl_span_str(*t->label ? t->label : r->label),
                                      pl_wr_span(&r->d.copy), t->history};
     r->tracked.history.recorded_s = pl_app_now().latest_s;
@@ -57,20 +109,57 @@ bool pl_app_tracks_splits(const struct pl_app *app, const struct pl_anchor *anch
     return keeps_records(anchor) && pl_is_application(app, anchor);
 }
 
+/* Returns the folder of a caller who is a sole owner, or NULL. */
+static const char *owners_folder(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    const char *folder = app->list_folder;
+    if (!anchor || anchor->team || anchor->customer || !app->owner || !folder)
+        return NULL;
+    return pl_hsm_has_file(folder, "/owner.pem") || pl_hsm_has_file(folder, "/owner.pub") ? folder
+                                                                                          : NULL;
+}
+
+/* The same, but NULL also if the descriptor is one of that folder's named keys. */
+static const char *folder_for(const struct pl_app *app, const struct pl_anchor *anchor,
+                              const char *descriptor)
+{
+    char home[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
+    const char *folder = owners_folder(app, anchor);
+    if (!folder || !descriptor)
+        return NULL;
+    return pl_store_locate(home, name, descriptor) && strcmp(home, folder) == 0 ? NULL : folder;
+}
+
+static bool writes_records(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    return keeps_records(anchor) && (pl_acting_now() || pl_manages(anchor, app));
+}
+
+bool pl_app_tracks(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    return keeps_records(anchor) || (anchor && anchor->customer) || owners_folder(app, anchor);
+}
+
+bool pl_hsm_key_is_tracked(const struct pl_hsm_key *key)
+{
+    return key->grant || pl_app_tracks(key->hsm->app, key->hsm->anchor);
+}
+
 pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct pl_span present)
 {
     struct record r PL_CLEANUP(record_free) = {0};
+    const char *folder = owners_folder(hsm->app, hsm->anchor);
     *out = (struct pl_tracking){0};
-    if (!keeps_records(hsm->anchor) ||
-        !(pl_acting_now() || pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app))))
+    if (!folder && !writes_records(hsm->app, hsm->anchor))
         return PL_OK;
-    PL_TRY(read_record(&r, hsm, present));
+    const struct pl_tracking where = {.hsm = folder ? NULL : hsm, .folder = folder};
+    PL_TRY(read_either(&r, &where, present));
     const bool is_new = !r.tracked.label.n;
     if (is_new && !r.reg.as)
         return PL_OK;
     if (is_new)
         start_record(&r, out);
-    out->hsm = hsm;
+    *out = where;
     memcpy(out->label, r.tracked.label.p, r.tracked.label.n);
     memcpy(out->history.replaces, r.d.m.split_id, PL_TRACKED_ID);
     memcpy(out->history.origin, r.d.m.generation ? r.tracked.history.origin : r.d.m.split_id,
@@ -86,22 +175,23 @@ pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor
                           enum pl_split_stage stage)
 {
     struct record r PL_CLEANUP(record_free) = {0};
-    if (!t->hsm)
+    if (!t->hsm && !(t->folder && stage == PL_SPLIT_IN_USE))
         return PL_OK;
-    PL_TRY(read_record(&r, t->hsm, descriptor));
+    PL_TRY(read_either(&r, t, descriptor));
     if (!r.tracked.label.n)
         start_record(&r, t);
     else if (!pl_tracked_may_become(&r.tracked, stage))
         return PL_OK;
     r.tracked.history.stage = stage;
-    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
+    return write_either(&r);
 }
 
 pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
                                enum pl_split_stage stage)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    PL_TRY(t->hsm ? pl_file_read(&text, path, PL_DESCRIPTOR_MAX) : PL_OK);
+    if (t->hsm || (t->folder && stage == PL_SPLIT_IN_USE))
+        PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
     return pl_tracking_record(t, pl_wr_span(&text), stage);
 }
 
@@ -117,6 +207,51 @@ bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor)
     struct record r PL_CLEANUP(record_free) = {0};
     return read_record(&r, hsm, descriptor) == PL_OK && !r.tracked.label.n;
 }
+
+pl_err pl_tracking_update(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct record r PL_CLEANUP(record_free) = {};
+    const char *folder = owners_folder(hsm->app, hsm->anchor);
+    if (!folder && !writes_records(hsm->app, hsm->anchor))
+        return PL_OK;
+    const struct pl_tracking where = {.hsm = folder ? NULL : hsm, .folder = folder};
+    PL_TRY(read_either(&r, &where, descriptor));
+    if (!r.tracked.label.n || pl_span_eq(r.tracked.descriptor, pl_wr_span(&r.d.copy)))
+        return PL_OK;
+    r.tracked.descriptor = pl_wr_span(&r.d.copy);
+    const pl_err e = write_either(&r);
+    return pl_err_code(e) == PL_E_RECORD_DENIED ? PL_OK : e;
+}
+
+/* ---- New typed keys -------------------------------------------------------------------------- */
+
+static pl_err refuse_untracked(void)
+{
+    return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
+                          "nobody would repair this key, because the caller cannot record it for "
+                          "the team; create it as a creator, or under an approved template");
+}
+
+pl_err pl_tracking_require_right(struct pl_hsm *hsm, struct pl_span policy)
+{
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {};
+    PL_TRY(pl_acting_begin(&as, hsm->app, hsm->anchor, pl_bytes_of(policy)));
+    return !keeps_records(hsm->anchor) || writes_records(hsm->app, hsm->anchor)
+               ? PL_OK
+               : refuse_untracked();
+}
+
+pl_err pl_tracking_add_key(struct pl_hsm *hsm, const char *path, struct pl_span descriptor,
+                           struct pl_span policy)
+{
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {};
+    PL_TRY(pl_acting_begin(&as, hsm->app, hsm->anchor, pl_bytes_of(policy)));
+    const struct pl_tracking t = {.hsm = writes_records(hsm->app, hsm->anchor) ? hsm : NULL,
+                                  .folder = folder_for(hsm->app, hsm->anchor, path)};
+    return pl_tracking_record(&t, descriptor, PL_SPLIT_IN_USE);
+}
+
+/* ---- New secrets ----------------------------------------------------------------------------- */
 
 static pl_err announce(void *tracking, struct pl_span descriptor)
 {
@@ -137,34 +272,47 @@ void pl_tracking_settle(struct pl_app *app, const struct pl_split_order *order,
                         struct pl_span descriptor, enum pl_split_stage stage)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_tracking t = {0};
-    if (!pl_acting_now() || !pl_app_tracks_splits(app, order->anchor) ||
-        pl_descriptor_read(&d, NULL, descriptor) != PL_OK || d.m.generation ||
-        borrow_hsm(&t.hsm, app, order) != PL_OK)
+    struct pl_tracking t = {.folder = folder_for(app, order->anchor, order->descriptor)};
+    if (pl_descriptor_read(&d, NULL, descriptor) != PL_OK || d.m.generation)
+        return;
+    if (writes_records(app, order->anchor) && borrow_hsm(&t.hsm, app, order) != PL_OK)
         return;
     (void)!pl_tracking_record(&t, descriptor, stage);
     pl_hsm_close(t.hsm);
 }
 
-static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *order,
+static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *order, bool unlinkable,
                             struct pl_report *report)
 {
     struct pl_tracking t = {0};
+    const struct pl_resplit announced = {.unlinkable = unlinkable, .announce = announce, .arg = &t};
     struct pl_warning warning = {0};
     PL_TRY(borrow_hsm(&t.hsm, app, order));
-    const pl_err e =
-        pl_split_again(app, order, &(struct pl_resplit){.announce = announce, .arg = &t}, report);
+    const pl_err e = pl_split_again(app, order, &announced, report);
     pl_warning_add(&warning, PL_CAVEAT_NONE, "%s", app->detail);
     /* A first split that stays recorded as unfinished is an ordinary item too. */
     if (e == PL_OK)
         (void)!pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
     pl_hsm_close(t.hsm);
-    if (e == PL_OK && !order->bound)
+    if (e == PL_OK && !order->bound && pl_acting_now())
         pl_warning_add(
             &warning, PL_CAVEAT_NONE,
             "this secret belongs to its descriptor file, so another machine that splits this "
             "name gets another one; to share one, keep it in the folder, without --descriptor");
     pl_app_say(app, warning.text, "");
+    return e;
+}
+
+/* The vaults find a customer's secret, and refuse a team's from a caller who writes no records. */
+static pl_err split_without_team(struct pl_app *app, const struct pl_split_order *order,
+                                 bool unlinkable, struct pl_report *report)
+{
+    const struct pl_tracking t = {.folder = folder_for(app, order->anchor, order->descriptor)};
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){.unlinkable = unlinkable}, report));
+    const pl_err e = pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
+    if (e != PL_OK)
+        pl_app_say(app, "the secret is split, but the folder could not record it",
+                   "give its descriptor to `pleiad key track`");
     return e;
 }
 
@@ -180,10 +328,10 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!order->descriptor || !pl_file_there(order->descriptor)) /* the split refuses that itself */
         PL_TRY(pl_anchor_require_protected(app, order->anchor));
-    if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
-        return split_tracked(app, order, report);
+    if (!sync.record && writes_records(app, order->anchor))
+        return split_tracked(app, order, unlinkable, report);
     if (!sync.record)
-        return pl_split_again(app, order, &(struct pl_resplit){.unlinkable = unlinkable}, report);
+        return split_without_team(app, order, unlinkable, report);
     const struct pl_resplit recorded = {.unlinkable = unlinkable,
                                         .announce = pl_split_announce_recorded,
                                         .commit = pl_split_commit_recorded,

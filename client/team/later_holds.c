@@ -5,6 +5,7 @@
  * A request that bypasses a later suspension is refused. If the hold's signer leaves with the
  * request, a refusal would let a thief delay their own removal. The hold is then named instead, and
  * an administrator who stays can keep it by signing it again. */
+#include "client/team/credentials.h"
 #include "client/approvals/approval.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
@@ -70,9 +71,9 @@ static bool changes_member(const struct pl_roster_member *was, const struct pl_r
     return false;
 }
 
-static bool changes_credentials(const struct pl_roster *now, const struct pl_roster *next)
+bool pl_roster_may_end_suspension(const struct pl_roster *now, const struct pl_roster *next)
 {
-    for (size_t i = 0; i < now->m.members.n; i++)
+    for (size_t i = 0; pl_roster_takes_holds(now) && i < now->m.members.n; i++)
         if (changes_member(&now->member[i], now, next))
             return true;
     return false;
@@ -238,7 +239,7 @@ pl_err pl_team_find_later_holds(struct pl_wr *out, const struct pl_team *team,
     struct review r PL_CLEANUP(review_free) = {.now = request->content->roster.current,
                                                .next = request->content->roster.next};
     char text[PL_HOLD_TEXT_SIZE];
-    if (!r.next || !pl_roster_takes_holds(r.now) || !changes_credentials(r.now, r.next) ||
+    if (!r.next || !pl_roster_may_end_suspension(r.now, r.next) ||
         memcmp(r.now->sha256, team->info.roster_sha256, sizeof(r.now->sha256)) != 0)
         return PL_OK;
     PL_TRY(begin(&r, team, request));
@@ -292,7 +293,7 @@ pl_err pl_team_check_redraft(const struct pl_team *team, const struct pl_approva
 {
     struct review r PL_CLEANUP(review_free) = {.now = redraft->content->roster.current,
                                                .next = redraft->content->roster.next};
-    if (!pl_roster_takes_holds(r.now) || !changes_credentials(r.now, r.next))
+    if (!pl_roster_may_end_suspension(r.now, r.next))
         return PL_OK;
     PL_TRY(begin(&r, team, redraft));
     PL_TRY(check_answered(&r));

@@ -1,5 +1,6 @@
 /* The approved policies of a team's next roster. A name can have several, of which the last is the
  * newest. */
+#include "client/vault_list/recoverable.h"
 #include "client/approvals/approval.h"
 #include "client/vault_list/agents.h"
 #include "client/records/kinds/template.h"
@@ -43,6 +44,10 @@ static pl_err load(struct pl_policy **out, struct pl_api_team_policy *entry,
         return refuse("this is a data owner's grant, or another team's template", "");
     if (!users && pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
         return refuse("the team must be the policy's only owner", "");
+    if (pl_policy_forgets_backups(pl_anchor_roster(team->anchor), pl_wr_span(&text)))
+        return refuse("no backup would have this policy's keys; set lifecycle.recoverable to true, "
+                      "or to false if you want that",
+                      "");
     return pl_policy_common(team->app->crypto, entry->sha256, pl_policy_text(p));
 }
 

@@ -1,5 +1,7 @@
 /* The policies of a team's new keys. */
+#include "client/vault_list/recoverable.h"
 #include "client/vault_list/team.h"
+#include "policy/change.h"
 #include "policy/rights.h"
 #include "policy/team/builds.h"
 
@@ -152,12 +154,34 @@ pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c, const s
     return write_default(out, r, &u, PL_OP_BIT(PL_OP_EXPORT));
 }
 
+static bool is_approved(const struct pl_roster *roster, struct pl_span policy)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    uint8_t digest[PL_SHA256_BYTES];
+    return pl_crypto_new(&c) == PL_OK && pl_policy_common(c, digest, policy) == PL_OK &&
+           pl_roster_template(roster, digest);
+}
+
+/* Any addition would make a policy differ from the one that the team has approved. */
+static pl_err fill_for_new_key(struct pl_wr *out, const struct pl_anchor *a,
+                               struct pl_span template)
+{
+    struct pl_wr filled PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    const struct pl_roster *roster = pl_anchor_roster(a);
+    PL_TRY(pl_team_fill(&filled, template, a->owner_sha256));
+    const struct pl_span policy = pl_wr_span(&filled);
+    if (pl_policy_forgets_backups(roster, policy) && !is_approved(roster, policy))
+        return pl_policy_with_backups(out, policy);
+    pl_wr_bytes(out, policy);
+    return pl_wr_end(out);
+}
+
 pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,
                       struct pl_span template, enum pl_key_type type, bool exportable)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     PL_TRY(pl_owner_policy(&w, type, exportable));
     if (template.n && !pl_span_eq(template, pl_wr_span(&w)))
-        return pl_team_fill(out, template, a->owner_sha256);
+        return fill_for_new_key(out, a, template);
     return pl_team_policy_allowing(out, a, app, pl_type_operations(type, exportable));
 }

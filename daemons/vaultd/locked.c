@@ -25,6 +25,8 @@ struct locked {
     pthread_mutex_t mutex; /* over the shares, and the next two */
     struct pl_wr request;
     enum pl_code problem;
+    uint32_t disowning; /* the peers that last said that the roster no longer lists this vault */
+    bool is_retired;
     struct pl_calls calls;
     struct pl_server *server;
 };
@@ -173,6 +175,8 @@ static void on_answer(void *arg, size_t i, const struct pl_response *a, pl_err w
                                   ? pl_err_code(take_share(l, l->vd->crypto, a->body))
                                   : refusal(a->body);
     const bool passing = !a || a->status == 503 || a->status == 429;
+    if (!passing)
+        l->disowning = (l->disowning & ~(1U << i)) | (uint32_t)(code == PL_E_UNLOCK_UNLISTED) << i;
     if (code == l->problem || (passing && l->problem != PL_E_OK))
         return;
     pthread_mutex_lock(&l->mutex);
@@ -218,6 +222,29 @@ static pl_err wait_once(struct locked *l, int64_t until_ms)
     return PL_OK;
 }
 
+/* A locked vault cannot read a configuration that retires it, so it takes the word of most of its
+ * peers. That word alone erases nothing. NET_CANCELLED once the vault is erased. */
+static pl_err retire_if_removed(struct locked *l)
+{
+    struct vaultd *vd = l->vd;
+    char id[65];
+    if (l->is_retired || 2 * (size_t)__builtin_popcount(l->disowning) <= l->parts->m.peers.n)
+        return PL_OK;
+    l->is_retired = true;
+    pl_hex(id, PL_ARR(vd->self.vault_id));
+    if (!vd->opt.erase || strcmp(vd->opt.erase, id) != 0) {
+        pl_event(PL_LOG_WARN, "retires", "vault_id", id, "text",
+                 "the team has removed it, so nobody unlocks it; start it with --erase and its id",
+                 NULL);
+        pl_notify("STATUS=Retired while locked");
+        return PL_OK;
+    }
+    PL_TRY(pl_store_root_erase(vd->dir));
+    PL_TRY(parts_erase(vd));
+    pl_event(PL_LOG_INFO, "retired", NULL);
+    return PL_FAIL(NET_CANCELLED);
+}
+
 static pl_err collect(struct locked *l, enum pl_api_unlock *out_way)
 {
     int64_t ask_at_ms = 0, renew_at_ms = 0, pause_ms = FIRST_PAUSE_MS;
@@ -232,6 +259,7 @@ static pl_err collect(struct locked *l, enum pl_api_unlock *out_way)
         *out_way = ask_peers(l, now_ms >= ask_at_ms);
         if (*out_way)
             return PL_OK;
+        PL_TRY(retire_if_removed(l));
         if (now_ms >= ask_at_ms) {
             ask_at_ms = now_ms + pause_ms;
             pause_ms = 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms : PAUSE_MAX_MS;

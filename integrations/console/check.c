@@ -14,7 +14,7 @@
 #include "private/access.h"
 #include "private/cleanup.h"
 #include "private/inventory.h"
-#include "private/providers.h"
+#include "private/signer_checks.h"
 
 #include <string.h>
 
@@ -158,26 +158,12 @@ static void find_key_again(struct console *c, json_t *record)
     json_object_set_new(record, "text", roster_text(c, request));
 }
 
-static pl_err check_providers(struct console *c, const struct pl_approval *request)
+pl_err approval_check_as_signer(struct console *c, struct pl_approval *request)
 {
-    if (!pl_approval_concerns_providers(request))
+    if (!pl_signer_has_checks(&request, 1, PL_CHECK_ALL))
         return PL_OK;
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
-    return pl_approval_check_providers(request, handle->hsm);
-}
-
-pl_err approval_check_pins(struct console *c, struct pl_approval *request)
-{
-    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
-    PL_TRY(check_providers(c, request));
-    if (!pl_approval_ends_pins(request))
-        return PL_OK;
-    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
-    pl_err e = pl_inventory_take(&inventory, handle->hsm, NULL);
-    if (e == PL_OK && is_roster_request(request) && pl_inventory_summary(inventory)->records_unread)
-        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "the console cannot check the pins of the "
-                                                   "team's names; sign this at a terminal");
-    return e == PL_OK ? pl_approval_check_pins(request, inventory) : e;
+    return pl_signer_check(&request, 1, handle->hsm, PL_CHECK_ALL);
 }
 
 pl_err request_check_signable(struct console *c, const char *id,
@@ -192,7 +178,7 @@ pl_err request_check_signable(struct console *c, const char *id,
     if (is_roster_request(request) && roster_lists_new_tpm(request))
         return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                               ROSTER_NEW_TPM "; download it, and run `pleiad approve FILE`");
-    PL_TRY(approval_check_pins(c, request));
+    PL_TRY(approval_check_as_signer(c, request));
     return approval_check_overtaken(c, request, assertion);
 }
 

@@ -163,7 +163,7 @@ size_t target_position(const struct pl_descriptor_info *key,
                        const struct pl_approval_target *target);
 
 /* check.c. These ask the vaults. */
-PL_CHECKED pl_err approval_check_pins(struct console *c, struct pl_approval *request);
+PL_CHECKED pl_err approval_check_as_signer(struct console *c, struct pl_approval *request);
 /* Whether a passkey may sign this request of the inbox. */
 PL_CHECKED pl_err request_check_signable(struct console *c, const char *id,
                                          const struct pl_passkey_assertion *assertion);

@@ -249,7 +249,7 @@ pl_err review_sign(const struct review *v, size_t i, const struct pl_passkey_ass
     PL_TRY(check_request(v));
     PL_TRY(item == pl_waiting_roster(v->w) ? PL_OK : check_key(&done, v, i));
     PL_TRY(check_current(v));
-    PL_TRY(approval_check_pins(v->console, item));
+    PL_TRY(approval_check_as_signer(v->console, item));
     const size_t before = pl_waiting_missing_at(v->w, i);
     PL_TRY(pl_approval_add_passkey(item, assertion));
     if (pl_waiting_missing_at(v->w, i) >= before)

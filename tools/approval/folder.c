@@ -5,7 +5,7 @@
 #include "private/summary.h"
 #include "tools/approval/names.h"
 #include "tools/cli/later.h"
-#include "tools/cli/pins.h"
+#include "tools/cli/signer.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
 #include "tools/seats.h"
@@ -117,7 +117,7 @@ int tool_present_keys(struct tool *t, struct pl_approval *const *request, size_t
     tool_progress_end(t);
     if (e == PL_OK)
         e = tool_approval_show_many(stderr, request, f.retired, n, f.names.team);
-    return e == PL_OK ? tool_check_signers_pins(t, request, n) : tool_use_fail(t, subject, e);
+    return e == PL_OK ? tool_check_as_signer(t, request, n) : tool_use_fail(t, subject, e);
 }
 
 static bool is_change_file(const char *folder, const char *name)
@@ -187,7 +187,7 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
     int code = read_and_show(&f, t, folder, stderr);
     if (code < 0)
-        code = tool_check_signers_pins(t, f.request, f.keys);
+        code = tool_check_as_signer(t, f.request, f.keys);
     if (code < 0)
         code = tool_check_overtaken(t, f.request, f.keys, folder);
     if (code < 0 && f.keys < f.n)

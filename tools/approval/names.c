@@ -21,7 +21,7 @@ static pl_err open_folder(struct tool_names *names, const struct tool *t)
     return pl_hsm_folder_anchor(&names->anchor, names->app, home.dir);
 }
 
-/* Fetches the record of one name, or with NULL all records. Signing also works without them. */
+/* Fetches the record of one name, or with NULL all records. */
 static void fetch(struct tool_names *names, const struct tool *t, const char *name)
 {
     const struct pl_hsm_config config =

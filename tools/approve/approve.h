@@ -20,8 +20,6 @@ int approve_present(const struct review *v, const struct pl_waiting *w);
 
 /* ---- complete.c ------------------------------------------------------------------------------ */
 
-/* Refuses a roster whose removal of vaults would now lose something, unless --force is given. */
-int approve_check_losses(struct tool_requests *r, const struct pl_waiting *w);
 /* Makes the change of each key of a portable request. r->keys then has their outcomes. */
 int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w);
 /* Brings the request's roster into force, unless it is, and does what must follow: it gives the

@@ -16,6 +16,7 @@
 #include "tools/custodian/custodian.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
+#include "tools/team/leaving.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -250,17 +251,21 @@ static void warn_of_unstaged(void *tool, const char *application, const char *na
               name, application);
 }
 
-/* Warns of what only the team's records show. */
-static void compare_with_records(const struct review *v, const struct pl_approval *roster)
+/* Warns of what only the team's records show. Returns the exit code if they cannot be read. */
+static int compare_with_records(const struct review *v, const struct pl_approval *roster)
 {
     struct tool_requests *r = v->r;
     tool_warn_of_rivals(r->t, r->team, roster);
     if (pl_waiting_about(v->w)->keys ||
         !r->keys.hsm) /* builds that come from keys are never staged */
-        return;
+        return -1;
     const pl_err e = pl_builds_each_unstaged(r->keys.hsm, roster, warn_of_unstaged, r->t);
-    if (e != PL_OK)
-        tool_note(r->t, "it is unknown whether the build is still staged [%s]", pl_error_name(e));
+    if (e == PL_OK || tool_flag(r->t, "force"))
+        return -1;
+    tool_fail_as(r->t, v->subject, e,
+                 "it is unknown whether the build is still staged, because the records could not "
+                 "be read; sign it once `pleiad status` shows all items");
+    return tool_exit_for(e);
 }
 
 static void warn_of_requester(const struct review *v)
@@ -276,9 +281,9 @@ static int sign_and_pass_on(const struct review *v)
     struct pl_approval *roster = pl_waiting_roster(v->w);
     int code = approve_present(v, v->w);
     if (code < 0 && roster)
-        code = approve_check_losses(v->r, v->w);
+        code = tool_check_losses_as_signer(v->r->t, roster);
     if (code < 0 && roster && !v->r->restore)
-        compare_with_records(v, roster);
+        code = compare_with_records(v, roster);
     if (code < 0 && !v->r->restore)
         warn_of_requester(v);
     if (code < 0)
@@ -308,11 +313,14 @@ static int ask_to_take_over(const struct review *v, const struct pl_waiting *nex
                   "%s's signature on %s has expired [STATEMENT_EXPIRED]. You can ask for the same "
                   "change yourself, and a colleague then completes it with `pleiad approve`.",
                   pl_waiting_about(v->w)->requester, v->subject);
-    const int code = approve_present(v, next);
+    const struct pl_approval *roster = pl_waiting_roster(next);
+    int code = approve_present(v, next);
+    if (code < 0 && roster)
+        code = tool_check_losses_as_signer(r->t, roster);
+    if (code < 0 && roster)
+        code = compare_with_records(v, roster);
     if (code >= 0)
         return code;
-    if (pl_waiting_roster(next))
-        compare_with_records(v, pl_waiting_roster(next));
     warn_of_requester(v);
     return ask(v, "Ask for this change in your own name?");
 }
@@ -713,10 +721,10 @@ static const struct tool_opt approve_opts[] = {
     TOOL_CERTIFICATES_OPT,
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "approve although that could lose keys or pins, expose a secret or end a restriction"},
+     .help = "approve although a check fails or cannot be run, or a restriction would end"},
     {.name = "accept-unaccounted",
      .arg = TOOL_FLAG,
-     .help = "remove a vault although it holds copies that no descriptor explains"},
+     .help = "remove a vault although it may hold copies that no descriptor explains"},
     {.name = "wait",
      .arg = TOOL_NUMBER,
      .meta = "SECONDS",

@@ -64,13 +64,6 @@ int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
 
 /* ---- The roster ------------------------------------------------------------------------------ */
 
-int approve_check_losses(struct tool_requests *r, const struct pl_waiting *w)
-{
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    const int code = tool_team_begin(r->t, &team);
-    return code < 0 ? tool_check_losses(r->t, &team, pl_waiting_roster(w)) : code;
-}
-
 static bool changes(const struct pl_approval *request, const char *member)
 {
     const struct pl_bytes text = pl_approval_bytes(request);

@@ -14,7 +14,5 @@ void tool_warn_of_names(const struct tool *t, const struct pl_health *h, const c
 /* pl_approval_check_pins(). Returns the exit code, or -1 to go on. */
 int tool_check_pins(struct tool *t, const struct pl_approval *request, const struct pl_health *h,
                     bool forced);
-/* The same for the signer of these requests. It takes an inventory only if one of them needs it. */
-int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests, size_t n);
 
 #endif

@@ -243,6 +243,9 @@ pl_err member_await(const struct constellation *c, const struct member *m)
 void retire(const struct constellation *c)
 {
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        if (m->leaves && pl_err_code(m->unseen) == PL_E_VAULT_LOCKED && !c->order.unattended)
+            tool_note(c->t, "%s is retired, and nobody unlocks it; you can stop its service",
+                      m->endpoint);
         if (!m->retires || c->r.no_witnesses) /* no configuration names it */
             continue;
         pl_err e = member_health(c, m).error;

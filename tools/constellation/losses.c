@@ -6,6 +6,7 @@
 #include "private/inventory.h"
 #include "private/owners.h"
 #include "private/places.h"
+#include "private/signer_checks.h"
 #include "tools/cli/pins.h"
 #include "tools/constellation/others.h"
 #include "tools/constellation/survey.h"
@@ -182,22 +183,28 @@ static void name_deleted(struct survey *s, bool retiring)
                                    refuses ? count_deleted : warn_of_deleted, s);
 }
 
-/* A vault that is down cannot say what it holds. That must not prevent its replacement. */
+/* A vault that is down or locked cannot say what it holds, so the other vaults speak for it. */
 static void name_unaccounted(struct survey *s, const struct member *m)
 {
     const struct pl_inventory_vault *v = survey_find_vault(s, m);
+    const size_t n = pl_unaccounted_at_stake(pl_inventory_summary(s->health), v);
+    const char *copies = n == 1 ? "copy" : "copies";
     const struct tool *t = s->c->t;
-    if (!v || !v->listed) {
-        s->doubts += m->retires;
-        tool_note(t, "%s does not %s, so it may hold copies of disks or keys that nobody tracks",
-                  m->endpoint, m->retires ? "list its copies" : "answer");
-    } else if (v->unaccounted) {
-        s->doubts++;
+    const bool is_listed = v && v->listed;
+    s->doubts += n || (!is_listed && m->retires);
+    if (!is_listed && m->retires)
+        tool_note(t, "%s does not list its copies, so it may hold some that nobody tracks",
+                  m->endpoint);
+    else if (!is_listed && n)
+        tool_note(t, "%s %s, and the other vaults hold %zu unaccounted %s that may depend on it",
+                  m->endpoint,
+                  v && pl_err_code(v->error) == PL_E_VAULT_LOCKED ? "is locked" : "does not answer",
+                  n, copies);
+    else if (n)
         tool_note(t, "%s holds %zu unaccounted %s, which may belong to disks or applications",
-                  m->endpoint, v->unaccounted, v->unaccounted == 1 ? "copy" : "copies");
-    } else if (!v->complete) {
+                  m->endpoint, n, copies);
+    else if (is_listed && !v->complete)
         tool_note(t, "%s may hold further copies that it does not show you", m->endpoint);
-    }
 }
 
 /* The vaults that stay would show what is lost or unaccounted, so nothing is known without them. */

@@ -578,7 +578,8 @@ static const char *question(const struct constellation *c, bool first, bool free
     if (c->quorum_lost)
         return lost_warn(c);
     for (size_t i = 0; i < c->r.members; i++)
-        if (c->r.member[i].retires)
+        if (c->r.member[i].retires ||
+            (c->r.member[i].leaves && pl_err_code(c->r.member[i].unseen) == PL_E_VAULT_LOCKED))
             return "A removed vault never serves its keys again. Remove it?";
     if (freezes)
         return "Freeze these keys?";

@@ -1,7 +1,6 @@
 #include "tools/constellation/providers.h"
 #include "attest/tpm/provider.h"
 #include "private/cleanup.h"
-#include "private/providers.h"
 #include "tools/constellation/constellation.h"
 #include "tools/seats.h"
 
@@ -220,25 +219,4 @@ void providers_show(FILE *out, const struct tool *t, const struct pl_approval *r
     if (e != PL_OK)
         (void)fprintf(out, "provider   NOT VERIFIED for any vault: %s\n",
                       pl_code_text(pl_err_code(e)));
-}
-
-int providers_check_as_signer(struct tool *t, const struct pl_approval *request)
-{
-    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    if (!pl_approval_concerns_providers(request) || !pl_team_missing(request, NULL))
-        return -1;
-    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
-    if (e == PL_OK)
-        e = pl_approval_check_providers(request, hsm);
-    const bool exposes = pl_err_code(e) == PL_E_APPROVAL_REFUSED;
-    if (exposes && !tool_flag(t, "force")) {
-        tool_fail_as(t, NULL, e, "%s, or else give --force", pl_hsm_detail());
-        return TOOL_REFUSED;
-    }
-    if (exposes)
-        tool_note(t, "--force overrides this: %s", pl_hsm_detail());
-    else if (e != PL_OK)
-        tool_note(t, "the shares that each provider would get were not checked [%s]",
-                  pl_error_name(e));
-    return -1;
 }

@@ -16,8 +16,5 @@ void providers_tell_signers(struct constellation *c);
 /* For a request that adds or removes vaults of a team with TPMs, asks the vaults themselves, and
  * prints each new one's provider and those warnings. It says so if it cannot verify a vault. */
 void providers_show(FILE *out, const struct tool *t, const struct pl_approval *request);
-/* Refuses a request that pl_approval_check_providers() refuses, unless it is forced or already has
- * its quorum. Signing also works without the vaults. Returns as providers_check() does. */
-int providers_check_as_signer(struct tool *t, const struct pl_approval *request);
 
 #endif

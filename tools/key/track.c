@@ -85,9 +85,7 @@ int tool_key_track(struct tool *t)
                      "or the file that --descriptor named");
         return tool_exit_of(pl_err_code(e));
     }
-    return e == PL_OK
-               ? tell(t, label, true, " is tracked; repeat this after it is reshared or moved")
-               : tool_use_fail(t, t->args[0], e);
+    return e == PL_OK ? tell(t, label, true, " is tracked") : tool_use_fail(t, t->args[0], e);
 }
 
 const struct tool_opt tool_key_track_opts[] = {

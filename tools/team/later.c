@@ -15,7 +15,7 @@ int tool_check_overtaken(struct tool *t, struct pl_approval *const *request, siz
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     for (size_t i = 0; i < n && pl_team_is_folder(tool_home_name(t)); i++) {
-        /* Signing also works without the vaults. */
+        /* Without the vaults, tool_check_as_signer() has refused, unless it was forced. */
         if (!pl_approval_undoes_restriction(request[i]) ||
             (!hsm && tool_member_hsm(&hsm, t) != PL_OK))
             continue;

@@ -14,6 +14,7 @@
 #include "tools/cli/later.h"
 #include "tools/cli/rivals.h"
 #include "tools/cli/screen.h"
+#include "tools/cli/signer.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
 #include "tools/team/leaving.h"
@@ -216,9 +217,12 @@ static void warn_requester(const struct pl_approval *request)
         (void)fprintf(stderr, "%.*s\n", (int)text.n, (const char *)text.p);
 }
 
+/* The command that drafts a roster runs the signers' other checks itself, and so does applying it.
+ */
 static pl_err sign_request(struct pl_approval *request, const struct tool *t,
                            const struct tool_team *team)
 {
+    PL_TRY(tool_run_signers_checks(t, team->h.dir, &request, 1, PL_CHECK_PROVIDERS));
     PL_TRY(sign_all(request, t, team));
     warn_requester(request);
     tool_team_warn_of_repairers(t, request);

@@ -1,5 +1,6 @@
 /* Opening the constellation and the key, and printing results. */
 #include "private/inventory.h"
+#include "private/tracking.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/screen.h"
 #include "tools/cli/tracking.h"
@@ -198,6 +199,7 @@ int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
     const char *descriptor = spec ? spec->descriptor : NULL;
     const pl_err e = print_created(t, key, descriptor);
     tool_use_print_custody(t, key, spec);
-    tool_advise_tracking(t, descriptor);
+    if (!pl_hsm_key_is_tracked(key))
+        tool_advise_tracking(t, descriptor);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, TOOL_KEY_SHOWN(pl_hsm_key_name(key)), e);
 }

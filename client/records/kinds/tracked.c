@@ -90,6 +90,12 @@ bool pl_tracked_is_abandoned_key(const struct pl_tracked *t)
            pl_descriptor_read(&d, NULL, t->descriptor) == PL_OK && d.type != PL_KEY_RAW_SHARE;
 }
 
+bool pl_tracked_is_followed(const struct pl_tracked *t, const struct pl_descriptor *d)
+{
+    return d->type != PL_KEY_RAW_SHARE && t->history.recorded_s &&
+           t->history.stage == PL_SPLIT_IN_USE;
+}
+
 void pl_tracked_deleted_label(struct pl_wr *out, const char *name,
                               const uint8_t id[static PL_TRACKED_ID])
 {

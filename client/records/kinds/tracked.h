@@ -3,8 +3,9 @@
  *
  *     32 zeros, vec "tracked", vec label, vec descriptor [, u8 stage, origin, replaces, be64 time]
  *
- * That starts like a bundle with an unknown file, which every release takes for an empty one. No
- * repair therefore reshares the secret, or deletes its copies, unless the key has lost its name. */
+ * That starts like a bundle with an unknown file, which every release takes for an empty one. A
+ * repair never reshares a tracked secret. It changes the descriptor of a typed key only if the key
+ * has lost its name, or if its user follows the record. */
 #ifndef PL_CLIENT_RECORDS_KINDS_TRACKED_H
 #define PL_CLIENT_RECORDS_KINDS_TRACKED_H
 
@@ -44,6 +45,9 @@ bool pl_tracked_is_abandoned_key(const struct pl_tracked *t);
 /* Whether the label shows that the key has lost its name. No user then keeps its descriptor, so a
  * repair may replace the one in the record. */
 bool pl_tracked_has_lost_name(struct pl_span label, const struct pl_descriptor *d);
+/* Whether it is a typed key whose user follows the record, so that a repair may change the
+ * descriptor there. Releases up to 0.6.0 tracked such keys without a time, and did not follow. */
+bool pl_tracked_is_followed(const struct pl_tracked *t, const struct pl_descriptor *d);
 /* Appends NAME.deleted-ID. */
 void pl_tracked_deleted_label(struct pl_wr *out, const char *name,
                               const uint8_t id[static PL_TRACKED_ID]);

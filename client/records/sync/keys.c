@@ -1,4 +1,5 @@
 /* The functions of private/key.h that use a team's records, and keys that follow theirs. */
+#include "client/records/kinds/followed.h"
 #include "client/holds/holds.h"
 #include "client/records/kinds/followers.h"
 #include "client/records/kinds/losses.h"
@@ -264,9 +265,7 @@ pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
 bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key)
 {
     const struct pl_hsm_key *opened = key->opened;
-    return pl_register_exists(key->hsm) &&
-           (opened->path || opened->fetched || pl_app_name_split(NULL, key->name)) &&
-           pl_now_ms() >= opened->refetch_ms;
+    return pl_register_exists(key->hsm) && !opened->grant && pl_now_ms() >= opened->refetch_ms;
 }
 
 void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned patience_ms)
@@ -281,9 +280,12 @@ void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned
     if (!key->fetched && pl_sync_open(&r, through, key->path, patience_ms) == PL_OK)
         (void)!pl_sync_pull(r);
     /* An application may keep its descriptor in a database, or in a read-only file. */
-    if ((key->fetched || (!r && pl_app_name_split(NULL, key->name))) &&
-        pl_sync_fetch(&text, through, key->name) == PL_OK)
+    const bool is_named = key->fetched || (!r && pl_app_name_split(NULL, key->name));
+    if (is_named ? pl_sync_fetch(&text, through, key->name) == PL_OK
+                 : !r && pl_followed_fetch(&text, through, pl_wr_span(&key->descriptor)) == PL_OK) {
+        (void)pl_hsm_key_follow(key, true); /* a first look at the file would undo the offer */
         pl_hsm_key_offer(key, pl_wr_span(&text));
+    }
     key->refetch_ms = pl_now_ms() + REFETCH_MS;
     pl_hsm_key_follow(key, true);
 }

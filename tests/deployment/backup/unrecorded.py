@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Keys without a record stay frozen if the one surviving vault shows a later change."""
+import glob
+
 from harness.disaster import (BEN, ann, approved, backup, create, deploy, desks, end, format_disk, lose, luks, ok, play,
                               pleiad, recover, recovers, refused, roster, said, signature, vaults)
 
@@ -7,13 +9,14 @@ from harness.disaster import (BEN, ann, approved, backup, create, deploy, desks,
 def test():
     dee, eli, fay = deploy()
     format_disk()
-    pleiad('key', 'track', 'disk.img')
-    pleiad('key', 'track', 'disk.img', '--remove', '--out', 'untracked')
     for name in 'same', 'frozen', 'deleted', 'narrowed', 'retired':
         create(name, 'ed25519', '--replicas', '4', '--descriptor', name + '.key')
     for name in 'one', 'twin':
         pleiad('key', 'split', '--name', name, '-k', '2', '-n', '4', '--descriptor', name + '.key',
                input='the secret of ' + name)
+    for file in 'disk.img', *glob.glob('*.key'):
+        pleiad('key', 'track', file)
+        pleiad('key', 'track', file, '--remove', '--out', file + '.untracked')
     pleiad('key', 'rotate', '--key', 'retired.key')
     backup()
     desks.does('ben', 'key', 'freeze', '--key', 'disk.img')  # Ann's folder would remember her own freeze.

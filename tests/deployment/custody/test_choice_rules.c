@@ -2,6 +2,7 @@
 #include "client/creation/first_replicas.c" /* NOLINT(bugprone-suspicious-include) */
 #include "client/custody/record.c"          /* NOLINT(bugprone-suspicious-include) */
 #include "client/plan/shared.h"
+#include "client/shares/exposure.h"
 #include "tests/client/rows.h"
 #include "tests/table.h"
 
@@ -52,6 +53,13 @@ static const struct row rows[] = {
     {"it rather stops", REPAIR(.n = 3, .k = 2), "AmA", "01", .kept_apart = true},
     {"a lack of vaults is another reason", REPAIR(.n = 3, .k = 2), "Am", .chosen = "01"},
     {"it keeps the holders", REPAIR(.n = 3, .k = 2), "AAmi", "012", .exempt = "01",
+     .provider = "aws"},
+
+    {"a second provider does not reach k either", REPAIR(.n = 4, .k = 2), "AAGG", "012",
+     .exempt = "012", .provider = "aws", .kept_apart = true},
+    {"a provider that had k gets them back",
+     REPAIR(.n = 3, .k = 2, .tolerated = 1U << PL_PROVIDER_AWS), "AmA", "012", .provider = "aws"},
+    {"a team at one provider is repaired", REPAIR(.n = 3, .k = 2), "AAA", "012", .exempt = "01",
      .provider = "aws"},
 
     {"new members balance the vendors", CREATION(.n = 4, .k = 3), "mmmii", .chosen = "0314"},
@@ -195,4 +203,39 @@ TEST(a_creation_and_a_repair_choose_the_same_vaults)
             for (k.wanted = 1; k.wanted < PLACES; k.wanted++)
                 for (k.refusing = 0; k.refusing < 1 << PLACES; k.refusing++)
                     NEED(CHECK(targets_of_creation(&k) == targets_of_repair(&k)));
+}
+
+/* The last entry moves. A and G stand for providers, m for none, and ? for a vault that is unknown.
+ * B is a share that has moved from A to G. */
+static const struct move {
+    const char *name, *entries;
+    size_t k;
+    const char *target;
+    bool exposes;
+} moves[] = {
+    {"a provider reaches k", "AGm", 2, "aws", true},
+    {"it stays below k", "AGm", 3, "aws", false},
+    {"it gets its first share", "AGm", 2, "azure", false},
+    {"a TEE vendor is no provider", "mmm", 2, "amd", false},
+    {"a vault is replaced at its own provider", "AGA", 2, "aws", false},
+    {"the lost vault's provider is unknown", "AG?", 2, "aws", true},
+    {"all vaults are at one provider", "AA?", 2, "aws", false},
+    {"a second provider reaches k", "AAGm", 2, "google", true},
+    {"or may have had k", "AAG?", 2, "google", false},
+    {"a share that has left still counts", "Bmm", 2, "aws", true},
+};
+
+TEST(a_move_gives_no_provider_k_shares_that_it_did_not_have)
+{
+    for (const struct move *move = moves; move < moves + sizeof(moves) / sizeof(*moves); move++) {
+        struct pl_exposure x = {.k = move->k, .n = strlen(move->entries)};
+        for (size_t i = 0; i < x.n; i++) {
+            const char at = move->entries[i];
+            pl_exposure_add(&x, i, at == 'A' || at == 'B' ? "aws" : NULL);
+            pl_exposure_add(&x, i, at == 'G' || at == 'B' ? "google" : NULL);
+            pl_exposure_add(&x, i, at == 'm' ? "amd" : NULL);
+        }
+        if (!CHECK(pl_exposure_grows(&x, x.n - 1, move->target) == move->exposes))
+            printf("# %s\n", move->name);
+    }
 }

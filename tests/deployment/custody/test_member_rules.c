@@ -116,16 +116,10 @@ static bool takes_cards(const char *text)
                                                              .text = pl_span_str(text)});
 }
 
-#define EXPOSES(k, target, ...) pl_share_would_expose((const char *[PL_CARDS_MAX]){__VA_ARGS__}, k, target)
-
-TEST(a_rebuild_links_no_unlinkable_shares_and_gives_no_provider_k)
+TEST(a_rebuild_links_no_unlinkable_shares)
 {
     ROW(members(), takes_cards("{}"));
     ROW(members(), !takes_cards("{\"typ\":\"pleiad-unlinkable-1\"}"));
     ROW(members(), described.vault[2].vault_id[0] = 4, !takes_cards("{}"));
     ROW(members(), client.roster.annex_sha256 = NULL, !takes_cards("{}"));
-    CHECK(EXPOSES(2, "aws", "gcp", NULL, "aws"));
-    CHECK(!EXPOSES(3, "aws", "gcp", NULL, "aws"));
-    CHECK(EXPOSES(3, "aws", "gcp", "aws", "aws"));
-    CHECK(!EXPOSES(2, "azure", "gcp", "aws"));
 }

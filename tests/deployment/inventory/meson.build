@@ -15,6 +15,10 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
     suite: ['e2e'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
     depends: reference_programs)
 endforeach
+foreach part : ['guards']
+  test('inventory_looked_after_' + part, simulated, args: [files('looked_after.py'), part], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
 foreach part : ['team', 'sole', 'changes', 'shares']
   test('inventory_remedies_' + part, simulated, args: [files('remedies.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)

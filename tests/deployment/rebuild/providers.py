@@ -47,11 +47,11 @@ def test():
     team.join('ben')
 
     new = Rented(team, 'ann')
-    said = works('a successor there that gets no share is signed', sign(request(team, spare, new)))
-    ok('with a warning of the shares that nobody counts', 'no program counts them' in said, said)
-    asked = request(team, second, new)
+    works('a successor there that gets no share is signed', sign(request(team, spare, new)))
     exposure = 'aws could get enough shares to read pair'
-    refused('one that would get a second share is refused', sign(asked), exposure, 'another provider')
+    refused('one that would get a second share is refused', replace(team, second, new, *team.quorum()), exposure)
+    asked = request(team, second, new, '--force')
+    refused('by the second signer too', sign(asked), exposure, 'another provider')
     refused('by pleiad approve too', team.at('ben', 'approve', *asked), exposure)
     new.kill()
     refused('the requester cannot hide the provider by stopping that vault', sign(asked), exposure, 'not be verified')
@@ -77,7 +77,7 @@ def in_turn():
     works('one holder gets a successor', replace(team, first, Rented(team, 'ann'), *team.quorum(), how='--succeeds'))
     vaults(team)
     team.join('ben')
-    asked = request(team, second, Rented(team, 'ann'), how='--succeeds')
+    asked = request(team, second, Rented(team, 'ann'), '--force', how='--succeeds')
     refused('a second one there is refused', team.at('ben', 'approval', 'sign', *asked), 'enough shares to read pair')
 
 

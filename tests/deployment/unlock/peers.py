@@ -72,13 +72,13 @@ def planned():
         joint.is_healthy('and the updated members rotate and reshare them')
 
 
-def run_copy(directory, machine, program, endpoint=None):
+def run_copy(directory, machine, program, endpoint=None, options=()):
     """Runs a copy of a vault's directory beside the constellation, and returns its process and log."""
     log = f'{directory}.log'
     with open(log, 'w') as out:
         process = start(PLEIAD, 'sim', 'run', '--as', 'vault', '--socket', f'.pleiad/machine-{machine}/simd.sock', '--',
                         program, '--dir', directory, '--listen', endpoint or f'127.0.0.1:{free_port()}',
-                        '--workers', '1', '--collateral', '.pleiad/authority/collateral', stderr=out)
+                        '--workers', '1', '--collateral', '.pleiad/authority/collateral', *options, stderr=out)
     return process, log
 
 
@@ -223,7 +223,7 @@ def rolled_back():
 
 def replaced():
     copy_of(2, 'removed')
-
+    erase = '--erase', vault(2)['vault_id']
     pleiad('dev', 'up', '--drop', '2', '--add', '1', '--sign-with', key_of('ben'))
     ok('after a replacement, the parts follow the roster', until(lambda: {v['parts'] for v in status()} == {'current'}))
     start(os.environ['SIMD'], '--dir', '.pleiad/machine-2', '--authority', '.pleiad/authority',
@@ -232,6 +232,13 @@ def replaced():
     write('removed/root.sealed', os.urandom(240))
     gets_nothing('a vault that has left the roster gets nothing', 'removed', 2, read('.pleiad/program-vault'),
                  'UNLOCK_UNLISTED')
+    process, log = run_copy('removed', 2, read('.pleiad/program-vault'))
+    ok('it learns that it is retired', until(lambda: events(read(log), 'retires')), read(log))
+    process.terminate()
+    ok('which erases nothing', process.wait() == 0 and os.path.exists('removed/root.parts'), read(log))
+    process, log = run_copy('removed', 2, read('.pleiad/program-vault'), options=erase)
+    ok('until its host asks for that', process.wait(60) == 0 and events(read(log), 'retired') and
+       not os.path.exists('removed/root.parts'), read(log))
     new_build()
     done = update('--build', 'next.profile', '--run', REBOOT)
     ok('the new vault helps to open the others', done.returncode == 0 and len(logged(5, 'part-released')) >= 3,

@@ -69,6 +69,7 @@ DOUBLE(pl_err, pl_inventory_take, struct pl_health **out, UNUSED struct pl_hsm *
     }
     vault[VAULTS - 1].unaccounted = has(UNACCOUNTED_COPY);
     vault[VAULTS - 1].listed &= !has(LIST_WITHHELD);
+    summary.unaccounted = has(UNACCOUNTED_COPY);
     *out = (struct pl_health *)&summary;
     return PL_OK;
 }
@@ -199,6 +200,9 @@ static const struct row checked_twice[] = {
 static const struct row checked_once[] = {
     {"the only copy is on a dead vault", "sssl", 0x8, 0, true},
     {"an unfinished split on a dead vault", "sssl", 0x8, UNFINISHED_SPLIT, false},
+    {"a dead vault and an unaccounted copy", "lsss", 0xc, UNACCOUNTED_COPY, true},
+    {"unless that is accepted", "lsss", 0xc, UNACCOUNTED_COPY | ACCEPTS_UNACCOUNTED, false},
+    {"or the quorum is lost", "llss", 0xc, UNACCOUNTED_COPY | QUORUM_LOST, false},
     {"a deleted key", "sssr", 0xc, DELETED_KEY | ACCEPTS_UNACCOUNTED, true},
     {"a data owner", "rsss", 0xc, STRANDED_OWNER | ACCEPTS_UNACCOUNTED, true},
     {"a data owner on a dead vault", "sssl", 0xc, STRANDED_OWNER, false},
