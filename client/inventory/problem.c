@@ -49,9 +49,10 @@ static void leave_to_user(struct pl_problem *p, const struct pl_health_entry *e)
     const bool is_disk = e->key.item_class == PL_ITEM_DISK, is_split = e->kind == PL_KIND_SPLIT;
     *p->command = '\0';
     APPEND(p, is_split && !is_disk
-                  ? "; its user must reshare it, with --grant if that is an application, and it "
-                    "must then be tracked again"
-                  : "; it must be repaired where it is used, and then tracked again");
+                  ? "; its user must reshare it, with --grant if that is an application"
+                  : "; it must be repaired where it is used");
+    if (!e->key.maker || !is_split) /* otherwise the reshare writes the team's record */
+        APPEND(p, ", and then tracked again");
     if (!is_split) {
         APPEND_COMMAND(p, "pleiad repair --key DESCRIPTOR");
         return;

@@ -21,6 +21,7 @@ def fill(team, path):
     profile = json.loads(team.does('ann', 'sim', 'measure', '--as', BUILD, '--measured', ANCHOR, '--', PLEIAD))
     for name in policy.get('profiles', ()):
         policy['profiles'][name] = profile
+    policy.setdefault('lifecycle', {}).setdefault('recoverable', False)
     return policy, write(path.name, json.dumps(policy))
 
 
