@@ -103,7 +103,8 @@ def constellation(w: Any, vaults: int) -> Iterator[str]:
     w.run(['bench_load', 'config', f'{home}/authority/root.pem', f'{home}/operator.pem', f'{home}/config.json',
            'anyone'])
     w.homes.add(home)
-    w.run(['pleiad', 'dev', 'up', '--sole-owner', '--vaults', str(vaults), '--dir', home])
+    w.run(['pleiad', 'dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', str(vaults),
+           '--dir', home])
     deployment.require(w, home, deployment.Setup(vaults))
     yield home
     w.run(['pleiad', 'dev', 'down', '--dir', home])
@@ -139,7 +140,7 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
     """Seconds for each host, from the command's start until the vault serves with a new build."""
     home = tempfile.mkdtemp(prefix='update.', dir=w.dir)
     here, seconds = ['--dir', home], []
-    w.run(['pleiad', 'team', 'init', 'ann', '--no-passphrase', *here])
+    w.run(['pleiad', 'team', 'init', 'ann', '--threshold', '1', '--no-passphrase', *here])
     w.homes.add(home)
     w.run(['pleiad', 'dev', 'up', '--witnesses', *here])
     deployment.require(w, home, deployment.Setup(vaults=4, witnesses=3, administrators=1, quorum=1))

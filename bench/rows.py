@@ -141,7 +141,8 @@ class Bench:
             self.w.authority()
             shutil.copytree(self.w.path('authority'), self.w.path(self.home, 'authority'))
         self.w.homes.add(self.w.path(self.home))
-        self.w.run(['pleiad', 'dev', 'up', '--sole-owner', '--vaults', str(vaults), *options,
+        self.w.run(['pleiad', 'dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults',
+                    str(vaults), *options,
                     '--dir', self.w.path(self.home)])
 
     def constellation(self):

@@ -1,5 +1,6 @@
 /* pleiad grant: let an app make keys in the owner's name. */
 #include "platform/platform.h"
+#include "private/creation.h"
 #include "private/customers.h"
 #include "policy/statement.h"
 #include "private/policy.h"
@@ -91,6 +92,8 @@ static int issue(struct tool *t)
     e = tool_home(&h, t, false);
     if (e == PL_OK)
         e = tool_app(&app, &h, false);
+    if (e == PL_OK && tool_text(t, "type") && !pl_customer_is_folder(h.dir))
+        e = pl_grant_follow_defaults(&text, app, h.dir, tool_text(t, "type"));
     if (e != PL_OK)
         return tool_app_fail(t, app, tool_home_name(t), e);
     struct pl_grant_spec spec = {.name = name ? name : "grant",

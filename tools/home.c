@@ -176,7 +176,8 @@ int tool_defaults_check(const struct tool *t, size_t vaults)
 void tool_default_threshold_print(unsigned threshold, size_t vaults)
 {
     if (threshold > 1)
-        printf("New ed25519 and aes256_gcm keys are threshold keys that any %u members can use.\n",
+        printf("New ed25519, x25519 and aes256_gcm keys are threshold keys that any %u members can "
+               "use.\n",
                threshold);
     if (threshold > 1 && vaults <= threshold)
         printf("That takes at least %u vaults.\n", threshold + 1);

@@ -81,7 +81,7 @@ PL_CHECKED pl_err tool_defaults_write(const struct tool_home *h, const struct to
 #define TOOL_DEFAULT_THRESHOLD_OPT                                                                 \
     {                                                                                              \
         .name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = 4,                  \
-        .help = "make new ed25519 and aes256_gcm keys threshold keys that K vaults use (1: whole)" \
+        .help = "so many vaults use a new ed25519, x25519 or AES key (default 2; 1: it is whole)" \
     }
 /* -1 if so many vaults satisfy --replicas and --threshold, or there are none yet; else an exit
  * code. */

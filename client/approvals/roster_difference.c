@@ -521,11 +521,12 @@ static void tell_settings(const struct page *p)
                         (unsigned)was->replicas);
     if (is->has_threshold && was->threshold != is->threshold)
         pl_display_line(
-            p->w, "Make new ed25519 and aes256_gcm keys threshold keys that %u vaults can use.",
+            p->w,
+            "Make new ed25519, x25519 and aes256_gcm keys threshold keys that %u vaults can use.",
             (unsigned)is->threshold);
     if (was->has_threshold && !is->has_threshold)
-        pl_display_line(p->w,
-                        "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
+        pl_display_line(
+            p->w, "Keep new ed25519, x25519 and aes256_gcm keys WHOLE in each of their vaults.");
     tell_p256(p);
     if (was->has_adopted && !pl_span_eq(was->adopted, is->adopted))
         pl_display_line(p->w, "Stop accepting the descriptors of the owner %s.",

@@ -1,6 +1,5 @@
 /* What differs when an application of a team creates a typed key. */
 #include "client/creation/create.h"
-#include "policy/transfer.h"
 
 pl_err pl_application_begin_key(struct pl_acting *as, struct pl_hsm_key_spec *spec,
                                 struct pl_hsm *hsm)
@@ -26,15 +25,4 @@ pl_err pl_application_begin_key(struct pl_acting *as, struct pl_hsm_key_spec *sp
                                   "%s", path);
     }
     return pl_acting_find_existing(hsm);
-}
-
-size_t pl_application_replicas(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
-{
-    const struct pl_span policy = pl_wr_span(&pl_acting_now()->policy);
-    const size_t wanted = hsm->default_replicas;
-    uint64_t allowed = 0;
-    if (spec->replicas || spec->threshold || spec->vault || !pl_policy_transfer_entry(policy).n)
-        return spec->replicas;
-    (void)!pl_undecimal(&allowed, pl_json_member(pl_json_member(policy, "lifecycle"), "replicas"));
-    return allowed < wanted ? allowed : wanted;
 }

@@ -548,8 +548,7 @@ pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, const char **out_why_
     pl_hsm_refresh(hsm);
     PL_REQUIRE(!pl_anchor_is_customers(hsm->anchor), CUSTOMER_KIND);
     PL_TRY(pl_threshold_defaults(spec, out_why_whole, hsm, source));
-    spec->replicas =
-        pl_acting_now() ? pl_application_replicas(hsm, spec) : pl_hsm_replicas_for(hsm, spec);
+    PL_TRY(pl_replica_defaults(spec, hsm));
     if (spec->replicas > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
     if (spec->replicas > 1 && !pl_hsm_manages(hsm) && !pl_acting_now())
@@ -734,6 +733,9 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
                               "with --threshold 1");
     if (k.spec.replicas > 1)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
+    /* A child has its parent's policy, which therefore allows as many copies. */
+    if (call->op == PL_HSM_DERIVE && !k.spec.replicas && pl_hsm_manages(parent->hsm))
+        k.spec.replicas = pl_hsm_key_follow(parent, false)->replicas;
     PL_TRY(pl_encode(&k.use, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &k.spec));
     PL_TRY(pl_hsm_require_protected(parent->hsm));

@@ -79,8 +79,6 @@ PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX
  * key's stored name and its descriptor's path, which borrow from *as. */
 PL_CHECKED pl_err pl_application_begin_key(struct pl_acting *as, struct pl_hsm_key_spec *spec,
                                            struct pl_hsm *hsm);
-/* pl_hsm_replicas_for() for such a caller: the team's number, as far as the template allows. */
-size_t pl_application_replicas(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 
 /* ---- race.c ---------------------------------------------------------------------------------- */
 
@@ -91,12 +89,18 @@ PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_syn
 
 /* ---- defaults.c ------------------------------------------------------------------------------ */
 
+bool pl_is_shared_by_default(enum pl_key_type type);
 /* Why such a key cannot be a threshold key, whatever is asked for; NULL if it can. */
 const char *pl_why_never_shared(const struct pl_hsm_key_spec *spec, enum pl_key_source source);
 /* Makes spec->threshold 0 for a whole key, or else completes it from the defaults. *out_why_whole
- * is the reason for a whole key, as a static clause, and NULL for a threshold key. */
+ * is the reason for a whole key, as a static clause, and NULL for a threshold key. KEY_THRESHOLD
+ * if the default is a threshold key, this one cannot be one, and the caller has not accepted that.
+ */
 PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, const char **out_why_whole,
                                         struct pl_hsm *hsm, enum pl_key_source source);
+/* Sets spec->replicas for a whole key: the default, as far as the key's policy allows it.
+ * CALL_ARGUMENT if a sole owner's key could have only one copy, and nobody has asked for that. */
+PL_CHECKED pl_err pl_replica_defaults(struct pl_hsm_key_spec *spec, const struct pl_hsm *hsm);
 /* The number of members for such a spec: spec->members, or by default what suits the vaults. */
 size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 

@@ -1,10 +1,12 @@
-/* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
+/* Whether a new key is a threshold key, its size or number of copies, and what its creator is told
+ * about that. */
 #include "client/admin/admin.h"
 #include "client/creation/create.h"
 #include "client/holds/holds.h"
 #include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
+#include "policy/transfer.h"
 #include "private/creation.h"
 #include "threshold/terms.h"
 
@@ -12,6 +14,7 @@
 
 enum {
     SPARE_MEMBERS = 2,
+    VAULTS_MIN = 3,   /* for a threshold key that survives the loss of one */
     FAILURES_MAX = 5, /* what 16 vaults tolerate; each further member makes every blob longer */
 };
 
@@ -23,29 +26,26 @@ static enum pl_key_type type_of(const struct pl_hsm_key_spec *spec)
     return pl_key_type_of(pl_span_str(spec->type));
 }
 
-static bool is_shared_by_default(enum pl_key_type type)
+bool pl_is_shared_by_default(enum pl_key_type type)
 {
-    return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
+    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_AES256_GCM;
 }
 
-/* A team of several gets its default before it has any vaults, and may then add only one or two. */
-static bool lacks_vaults(const struct pl_hsm *hsm)
+/* The policy that the caller brings, by itself or in a grant; empty for the default policy. */
+static struct pl_span given_policy(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
-    const struct pl_anchor *anchor = hsm->anchor;
-    const struct pl_roster *roster = pl_anchor_roster(anchor);
-    return roster && anchor->list->chain.roster[0]->m.members.n > 1 && roster->m.threshold == 2 &&
-           roster->m.vaults.n <= 2;
+    const struct pl_span text =
+        pl_without_bom(pl_span_of(spec->policy.n ? spec->policy : spec->grant));
+    return text.n && !spec->policy.n && !hsm->anchor->team ? pl_json_member(text, "policy") : text;
 }
 
 /* A policy that does not load is reported when the key is placed. */
 static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
-    struct pl_span text = pl_without_bom(pl_span_of(spec->policy.n ? spec->policy : spec->grant));
+    const struct pl_span text = given_policy(hsm, spec);
     if (!text.n)
         return false;
-    if (!spec->policy.n && !hsm->anchor->team)
-        text = pl_json_member(text, "policy");
     const pl_err e = pl_policy_load(&policy, pl_hsm_lock(hsm)->crypto, text, NULL);
     pl_hsm_unlock(hsm, PL_OK);
     return e == PL_OK && (pl_policy_approved_ops(policy) & pl_type_row(type_of(spec))->uses);
@@ -98,17 +98,15 @@ size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *sp
 
 /* ---- Kind ------------------------------------------------------------------------------------ */
 
-/* Members verify each other by the vault profiles, which nobody can add to an approved template. */
-static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+/* Members verify each other by the vault profiles, which nobody can add to a grant or to an
+ * approved template. */
+static bool grant_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
-    const struct pl_span profiles =
-        pl_json_member(pl_without_bom(pl_span_of(spec->grant)), "vault_profiles");
-    return hsm->anchor->team && spec->grant.n &&
-           !(profiles.n && memchr(profiles.p, '"', profiles.n));
+    if (!spec->grant.n)
+        return false;
+    const struct pl_span profiles = pl_json_member(given_policy(hsm, spec), "vault_profiles");
+    return !(profiles.n && memchr(profiles.p, '"', profiles.n));
 }
-
-static const char requested[] = "a whole key was requested";
-static const char offline[] = "an offline import cannot split it into shares";
 
 const char *pl_why_never_shared(const struct pl_hsm_key_spec *spec, enum pl_key_source source)
 {
@@ -122,43 +120,72 @@ const char *pl_why_never_shared(const struct pl_hsm_key_spec *spec, enum pl_key_
         return "it is only a public key";
     if (source != PL_SOURCE_GENERATED && type_of(spec) == PL_KEY_AES256_GCM)
         return "an imported AES key cannot be split into shares";
-    return source == PL_SOURCE_SEALED ? offline : NULL;
+    return source == PL_SOURCE_SEALED ? "an offline import cannot split it into shares" : NULL;
 }
 
-/* Why a default of threshold keys does not cover this request; NULL if it does. */
-static const char *why_exempt(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+static struct pl_span stated_replicas(struct pl_span policy)
 {
-    const enum pl_key_type type = type_of(spec);
-    const bool prefers = pl_hsm_prefers_threshold(hsm);
+    return pl_json_member(pl_json_member(policy, "lifecycle"), "replicas");
+}
+
+static bool grants_single_copy(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    return spec->grant.n && !hsm->anchor->team &&
+           pl_span_is(stated_replicas(given_policy(hsm, spec)), "1");
+}
+
+/* Returns how the caller or its deployment has asked for a whole key, or NULL if neither has. */
+static const char *why_wanted_whole(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    if (spec->exportable)
+        return "it is exportable";
+    if (spec->threshold)
+        return "a whole key was requested";
     if (spec->replicas)
         return "a whole key was requested with --replicas";
     if (spec->vault)
         return "a whole key was requested with --vault";
-    if (spec->fault_check && type == PL_KEY_P256)
+    if (grants_single_copy(hsm, spec) && grant_lacks_vaults(hsm, spec))
+        return "its grant asks for a single copy";
+    if (spec->fault_check && type_of(spec) == PL_KEY_P256)
         return "only a whole P-256 key can check its signatures for faults";
-    if (!is_shared_by_default(type) && !(type == PL_KEY_P256 && prefers))
-        return "its type makes threshold keys only with --threshold";
-    if (lacks_vaults(hsm))
-        return "threshold keys need three vaults";
-    if (!prefers && spec->grant.n)
-        return "it was created with a grant";
-    if (!prefers && !pl_hsm_manages(hsm))
-        return "the default does not cover the keys of applications here";
-    return template_lacks_vaults(hsm, spec) ? "its template has no vault_profiles" : NULL;
+    return pl_hsm_prefers_threshold(hsm) ? NULL : "whole keys are the default here";
 }
 
-/* A team can extend its default to P-256. While that setting is unknown, no key is created. */
-static pl_err follow_p256_setting(struct pl_hsm_key_spec *spec, const char **out_why_whole,
-                                  struct pl_hsm *hsm)
+/* Sets *out_why_whole unless the default of threshold keys covers this type. A team can extend it
+ * to P-256, and while that setting is unknown, no such key is created. */
+static pl_err check_type(const char **out_why_whole, struct pl_hsm *hsm, enum pl_key_type type)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    if (pl_is_shared_by_default(type))
+        return PL_OK;
+    if (type != PL_KEY_P256 || !hsm->anchor->team) {
+        *out_why_whole = "its type makes threshold keys only with --threshold";
+        return PL_OK;
+    }
     PL_TRY(pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm}));
-    if (pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_P256), "true"))
-        spec->threshold = PL_ECDSA_THRESHOLD;
-    else
+    if (!pl_span_is(pl_json_member(pl_wr_span(&annex), PL_ANNEX_P256), "true"))
         *out_why_whole = "its type makes threshold keys only with --threshold, or after `pleiad "
                          "team set --p256 threshold`";
     return PL_OK;
+}
+
+/* Refuses a key that the default would make a threshold key, but that can only be whole. */
+static pl_err require_shareable(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
+                                enum pl_key_source source)
+{
+    const char *why = pl_why_never_shared(spec, source);
+    if (!why && hsm->places < VAULTS_MIN)
+        why = "threshold keys need three vaults";
+    if (!why && grant_lacks_vaults(hsm, spec))
+        why = hsm->anchor->team ? "its template has no vault_profiles"
+                                : "its grant has no vault_profiles";
+    if (!why)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                          "this key would be whole in each of its vaults, because %s; to accept "
+                          "that, give --threshold 1",
+                          why);
 }
 
 static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
@@ -172,17 +199,18 @@ static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec
 static pl_err decide(struct pl_hsm_key_spec *spec, const char **out_why_whole, struct pl_hsm *hsm,
                      enum pl_key_source source)
 {
-    const char *why = pl_why_never_shared(spec, source);
+    const char *never = pl_why_never_shared(spec, source), *why = why_wanted_whole(hsm, spec);
+    if (!why && (source == PL_SOURCE_PUBLIC || !pl_type_has_threshold(type_of(spec))))
+        why = never;
     if (!why)
-        why = spec->threshold ? requested : why_exempt(hsm, spec);
-    *out_why_whole = why;
-    if (why)
+        PL_TRY(check_type(&why, hsm, type_of(spec)));
+    if (why) {
+        *out_why_whole = never ? never : why;
         return PL_OK;
-    if (type_of(spec) == PL_KEY_P256)
-        return follow_p256_setting(spec, out_why_whole, hsm);
-    spec->threshold = default_threshold(hsm, spec);
-    if (spec->threshold <= 1)
-        *out_why_whole = "whole keys are the default here";
+    }
+    PL_TRY(require_shareable(hsm, spec, source));
+    spec->threshold =
+        type_of(spec) == PL_KEY_P256 ? PL_ECDSA_THRESHOLD : default_threshold(hsm, spec);
     return PL_OK;
 }
 
@@ -232,24 +260,59 @@ pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, const char **out_why_
     return pl_hsm_explain(e, "%zu of %zu", spec->threshold, n);
 }
 
-/* ---- What the creator is told ---------------------------------------------------------------- */
+/* ---- Copies ---------------------------------------------------------------------------------- */
 
-void pl_hsm_key_explain_whole(struct pl_hsm_key *key, const char *why)
+static pl_err refuse_single_copy(const char *why)
 {
-    if (key && key->why_whole == requested)
-        key->why_whole = why;
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                          "this key would have only one copy, and be lost with its vault, because "
+                          "%s; to accept that, give --replicas 1",
+                          why);
 }
+
+/* A team has approved the text of its policies, so only a sole owner's can get a number. */
+static pl_err replicate_under(struct pl_hsm_key_spec *spec, struct pl_span policy, size_t wanted,
+                              bool is_sole_owners)
+{
+    const struct pl_span transfer = pl_policy_transfer_entry(policy);
+    const struct pl_span stated = stated_replicas(policy);
+    uint64_t allowed = is_sole_owners ? wanted : 0;
+    if (stated.n)
+        (void)!pl_undecimal(&allowed, stated); /* a mistake is reported when the key is placed */
+    if (transfer.n && !(is_sole_owners && pl_json_member(transfer, "approvals").n))
+        spec->replicas = least(allowed, wanted);
+    else if (is_sole_owners && allowed > 1)
+        return refuse_single_copy("its policy has no mutability.transfer without approvals");
+    return PL_OK;
+}
+
+pl_err pl_replica_defaults(struct pl_hsm_key_spec *spec, const struct pl_hsm *hsm)
+{
+    const size_t wanted = hsm->default_replicas;
+    const bool is_sole_owners = !hsm->anchor->team;
+    if (spec->replicas || spec->threshold || spec->vault || wanted <= 1 ||
+        grants_single_copy(hsm, spec))
+        return PL_OK;
+    if (pl_acting_now())
+        return replicate_under(spec, pl_wr_span(&pl_acting_now()->policy), wanted, false);
+    if (spec->grant.n)
+        return is_sole_owners ? refuse_single_copy("only the owner can replicate it") : PL_OK;
+    if (!pl_hsm_manages(hsm))
+        return PL_OK;
+    if (spec->policy.n)
+        return replicate_under(spec, given_policy(hsm, spec), wanted, is_sole_owners);
+    spec->replicas = wanted;
+    return PL_OK;
+}
+
+/* ---- What the creator is told ---------------------------------------------------------------- */
 
 bool pl_hsm_offer_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
-    const char *why = pl_why_never_shared(spec, PL_SOURCE_SEALED);
-    snprintf(out, PL_CAVEAT_BYTES, "this key will be whole in each of its vaults, because %s%s",
-             why,
-             why == offline ? "; for a threshold key, run `pleiad key import --threshold 2` on a "
-                              "machine that reaches the vaults"
-                            : "");
-    return hsm->default_threshold > 1;
+    snprintf(out, PL_CAVEAT_BYTES, "this key will be whole in each of its vaults, because %s",
+             pl_why_never_shared(spec, PL_SOURCE_SEALED));
+    return pl_hsm_prefers_threshold(hsm);
 }
 
 /* A handle that has only opened the key has no reason to give. */
@@ -306,7 +369,7 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     PL_TRY(spec ? pl_hsm_copy_sized(&s, sizeof(s), spec) : PL_OK);
     if (key->threshold)
         say_shared(text, key, &s);
-    else if (key->hsm->default_threshold > 1)
+    else if (pl_hsm_prefers_threshold(key->hsm))
         say_whole(text, key);
     if (key->threshold && key->type == PL_KEY_P256)
         pl_warning_add(

@@ -6,6 +6,7 @@
 #include "client/shares/choice.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
+#include "private/creation.h"
 #include "private/expiry.h"
 
 #include <stdlib.h>
@@ -152,6 +153,38 @@ int64_t pl_grant_expiry(struct pl_bytes grant)
         pl_grant_read(c, file, pl_without_bom(pl_span_of(grant))) != PL_OK)
         return 0;
     return file->candidate[0].exp_s; /* one command has issued them all */
+}
+
+static pl_err state_single_copy(struct pl_wr *out, struct pl_span policy)
+{
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_wr lifecycle PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(pl_jcs(&canonical, policy));
+    const struct pl_span given = pl_json_member(pl_wr_span(&canonical), "lifecycle");
+    const struct pl_span stated = pl_json_member(given, "replicas");
+    PL_TRY(pl_json_with(&lifecycle, given, "replicas", stated.n ? stated : PL_LIT("1")));
+    return pl_json_with(out, pl_wr_span(&canonical), "lifecycle", pl_wr_span(&lifecycle));
+}
+
+pl_err pl_grant_follow_defaults(struct pl_wr *policy, struct pl_app *app, const char *folder,
+                                const char *type)
+{
+    struct pl_anchor *anchor = NULL;
+    unsigned replicas, threshold;
+    const enum pl_key_type parsed = pl_key_type_of(pl_span_str(type));
+    PL_TRY(pl_hsm_folder_number(&replicas, folder, "/replicas"));
+    PL_TRY(pl_hsm_folder_number(&threshold, folder, "/threshold"));
+    const bool is_shared = pl_is_shared_by_default(parsed) && threshold != 1;
+    if (parsed == PL_KEY_RAW_SHARE || (!is_shared && replicas != 1))
+        return PL_OK;
+    struct pl_wr given PL_CLEANUP(pl_wr_free) = *policy;
+    *policy = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    if (!is_shared)
+        return state_single_copy(policy, pl_wr_span(&given));
+    PL_TRY(pl_hsm_folder_anchor(&anchor, app, folder));
+    const pl_err e = pl_policy_with_replicas(policy, pl_wr_span(&given), anchor, 1, true);
+    pl_anchor_free(anchor);
+    return e;
 }
 
 static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,

@@ -1,6 +1,6 @@
 /* The loop, and its actions. Each may be interrupted or repeated. */
 #include "client/change.h"
-#include "client/custody/custody.h"
+#include "client/custody/fresh.h"
 #include "client/custody/threshold.h"
 #include "client/hsm/verdict.h"
 #include "client/shares/rebuild.h"
@@ -110,6 +110,7 @@ static pl_err send_rotation(uint32_t *out_version, struct pl_custody *c, struct 
     struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "POST", .path = "/rotate"},
                                              .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
     struct reply identity PL_CLEANUP(reply_free) = {0};
+    struct pl_version_parcel parcel PL_CLEANUP(pl_version_parcel_free) = {};
     struct pl_api_rotated rotated;
     const bool adds = a.kind == PL_DO_ROTATE;
     PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
@@ -121,6 +122,7 @@ static pl_err send_rotation(uint32_t *out_version, struct pl_custody *c, struct 
                               .version = a.at->version + 1};
     if (shows)
         PL_TRY(show_version(&m, &identity, c));
+    PL_TRY(pl_fresh_complete_request(&m, &parcel, c, a.at));
     PL_TRY(pl_api_write_rotate(&r.body, &m));
     PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
     *out_version = (uint32_t)rotated.version;

@@ -118,6 +118,7 @@ struct pl_location {
     unsigned threshold;         /* and its k */
     bool skipped;               /* it is not asked */
     bool lagged;                /* the search found it usable without the last change */
+    bool departure_noted;       /* the wanted state knows that this holder leaves */
     unsigned failed;            /* scratch space of pl_custody_left() */
 };
 

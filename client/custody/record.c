@@ -1,5 +1,5 @@
 /* From a descriptor and its wanted state to the copies of a plan, and back. */
-#include "client/custody/custody.h"
+#include "client/custody/fresh.h"
 #include "client/shares/rebuild.h"
 #include "client/place.h"
 #include "client/shares/choice.h"
@@ -139,6 +139,7 @@ static pl_err add_former(struct pl_custody *c, const struct pl_api_former_copy *
     PL_TRY(pl_custody_add(&copy, c, &place, f->handle));
     if (copy->role == PL_ROLE_UNRECORDED)
         copy->role = PL_ROLE_FORMER;
+    pl_location_of(c, copy)->departure_noted = true;
     copy->deleted = f->deleted && copy->role == PL_ROLE_FORMER;
     memcpy(copy->machine, f->machine, sizeof(copy->machine));
     return PL_OK;
@@ -444,6 +445,8 @@ pl_err pl_custody_record(struct pl_custody *c)
     m->reviewed = p->reviewed && p->changing;
     m->version = p->version;
     pl_wanted_set_derived(m, p->derived);
+    pl_fresh_note_departure(c);
+    pl_wanted_set_fresh(m, &p->fresh);
     memcpy(m->policy, p->policy, sizeof(m->policy));
     if (!p->changing)
         PL_TRY(pl_wanted_set_change(&c->wanted, (struct pl_span){0}));

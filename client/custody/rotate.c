@@ -1,5 +1,6 @@
-/* Rotation of a key with replicas. Each vault derives the same version from a secret that only the
- * replicas hold, so the loop only has to bring them all to the same number. */
+/* Rotation of a key with replicas. As a rule each vault derives the same version from a secret that
+ * only the replicas hold, so the loop only has to bring them all to the same number. */
+#include "client/custody/fresh.h"
 #include "client/custody/missed.h"
 #include "client/custody/threshold.h"
 #include "client/hsm/verdict.h"
@@ -51,6 +52,12 @@ static bool lags(const struct pl_plan *p, const struct pl_copy *copy)
            (copy->versions_due || (copy->version && copy->version < pl_plan_newest(p)));
 }
 
+static bool may_leave_behind(const struct pl_custody *c)
+{
+    return c->record && c->records && !c->order.approvals && !c->plan.sets_min_version &&
+           !c->wanted.m.min_version;
+}
+
 /* Whether a routine rotation has succeeded without the replicas that lag. The team's record names
  * them, so readers avoid them, and agents and repairs give them the version. */
 static bool most_have_version(const struct pl_custody *c)
@@ -60,8 +67,7 @@ static bool most_have_version(const struct pl_custody *c)
         behind += lags(&c->plan, copy);
         current += pl_copy_stays(copy) && copy->version && !lags(&c->plan, copy);
     }
-    return c->record && c->records && !c->order.approvals && !c->plan.sets_min_version &&
-           !c->wanted.m.min_version && current > behind;
+    return may_leave_behind(c) && current > behind;
 }
 
 /* Explains and returns the failure of a request, or else why a replica was not asked. */
@@ -127,6 +133,7 @@ static pl_err withdraw(struct pl_custody *c, uint32_t version)
             return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
         copy->versions_due = false;
+    pl_fresh_set(&c->plan.fresh, version + 1, false);
     c->plan.version = version;
     c->plan.min_version = 0;
     return pl_custody_record(c);
@@ -309,21 +316,43 @@ static void report_rotation(bool has_effect)
         pl_change_report()->rotated |= has_effect;
 }
 
+static bool derives_versions(const struct pl_custody *c)
+{
+    bool derives = c->stored.d.m.vaults.n > 1;
+    PL_EACH_COPY(copy, &c->plan)
+        derives |= copy->derives;
+    return derives;
+}
+
+/* Each rotation of a key with a single copy is fresh by itself. */
+static bool needs_fresh_version(const struct pl_custody *c, const struct call *call)
+{
+    return derives_versions(c) && (call->options->fresh || pl_fresh_is_due(c));
+}
+
+static pl_err begin_version(struct pl_custody *c, struct call *call, uint32_t version)
+{
+    const bool is_fresh = needs_fresh_version(c, call);
+    PL_TRY(require_record(c));
+    PL_REQUIRE(version <= PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
+    if (is_fresh)
+        PL_TRY(pl_fresh_prepare(c, version, may_leave_behind(c)));
+    PL_TRY(begin(c, version, 0));
+    call->is_last = c->order.approvals;
+    call->rotated->begun = version;
+    return is_fresh ? PL_OK : advance_replicas(c);
+}
+
 static pl_err add_to_replicas(struct pl_custody *c, struct call *call)
 {
+    PL_TRY(pl_fresh_forget_lost(c));
     struct pl_rotated *rotated = call->rotated;
     const uint32_t newest = pl_plan_newest(&c->plan);
     const bool adds = rotated->begun ? newest < rotated->begun : !is_unfinished(c);
     struct lag lag;
     PL_TRY(require_same_material(c));
-    PL_TRY(adds ? require_record(c) : PL_OK);
-    PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
-    PL_TRY(begin(c, newest + adds, 0));
+    PL_TRY(adds ? begin_version(c, call, newest + 1) : begin(c, newest, 0));
     call->is_last = c->order.approvals;
-    if (adds) {
-        rotated->begun = newest + 1;
-        PL_TRY(advance_replicas(c));
-    }
     PL_TRY(settle(&lag, c, newest, !adds));
     report_rotation(rotated->begun && !lag.all);
     /* A server tells its client of a replica that lags, so it gets the error beside its report. */
@@ -332,6 +361,7 @@ static pl_err add_to_replicas(struct pl_custody *c, struct call *call)
     PL_TRY(confirm(c));
     rotated->version = c->plan.version;
     rotated->resumed = !rotated->begun;
+    rotated->fresh = pl_fresh_has(&c->plan.fresh, rotated->version);
     PL_EACH_COPY(copy, &c->plan)
         if (lags(&c->plan, copy))
             rotated->lagging = pl_short_id_of(copy->vault_id);
@@ -354,21 +384,18 @@ static pl_err add_to_members(struct pl_custody *c, struct call *call)
 
 static pl_err add_to_copies(struct pl_custody *c, struct call *call)
 {
-    bool derives = c->stored.d.m.vaults.n > 1;
     if (pl_plan_has_members(&c->plan))
         return add_to_members(c, call);
-    PL_EACH_COPY(copy, &c->plan)
-        derives |= copy->derives;
-    if (derives && call->options->fresh)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "replicas derive each version from a secret that they share, so "
-                              "none can be fresh; create a new key instead");
     if (shows_version(c)) {
         const pl_err e = add_to_replicas(c, call);
         note_version(call->key, c);
         return e;
     }
     PL_TRY(allow_unseen(c));
+    if (needs_fresh_version(c, call))
+        return pl_hsm_explain(PL_FAIL(DENIED),
+                              "the next version must be fresh, which takes the right to describe "
+                              "the key; have its owner rotate it");
     if (call->rotated->begun) /* an earlier attempt may have added it */
         return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
                               (unsigned)call->rotated->begun);

@@ -1,6 +1,6 @@
 /* The survey: what each vault holds of a key, in the terms of the plan. */
 #include "client/change.h"
-#include "client/custody/custody.h"
+#include "client/custody/fresh.h"
 #include "client/custody/threshold.h"
 #include "client/plan/shared.h"
 #include "client/store/kv_names.h"
@@ -72,6 +72,8 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     *o = *fresh;
     *fresh = (struct pl_observed){0};
     pl_copy_observe(copy, &c->plan, o);
+    if (copy->derives && copy->role == PL_ROLE_HOLDER)
+        pl_fresh_observe(&c->plan.fresh, &o->key);
     copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
     copy->unproven = o->error == PL_OK && c->plan.of_team && !is_of_this_name(c, o);
 }

@@ -737,8 +737,8 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     /* The owners have given up the versions that cannot be derived again. Those that a restore
      * has lost were in use, so the record keeps their numbers for the next rotation to skip. */
     const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
-    const bool skips = roster && roster->m.has_restored &&
-                       c->plan.version < pl_threshold_last_version(r->view.m.type);
+    const bool skips =
+        roster && roster->m.has_restored && c->plan.version < PL_LIMIT_THRESHOLD_VERSIONS;
     const struct pl_version_range newest = pl_membership_range(&r->view.m, r->view.m.epochs);
     if (order->force && !skips && c->plan.version > newest.last) {
         const uint32_t derived = pl_derived_last(&c->plan.derived, newest.first);

@@ -71,7 +71,7 @@ static pl_err advance(struct rotation *r, uint32_t version, unsigned needed)
 static pl_err derive(struct pl_rotated *out, struct rotation *r)
 {
     out->version = pl_plan_usable_version(&r->c->plan) + 1;
-    PL_REQUIRE(out->version <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
+    PL_REQUIRE(out->version <= PL_LIMIT_THRESHOLD_VERSIONS, THRESHOLD_VERSIONS);
     if (count_with(r, 1) < quorum_of(r))
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
                               "a new version needs %u members, and %u can take part; start the "
@@ -97,6 +97,9 @@ static const char *why_fresh(const struct rotation *r, bool asked)
         return "the first rotation after an import";
     if (r->c->plan.version > pl_plan_usable_version(&r->c->plan))
         return "the first rotation after a version was lost";
+    PL_EACH_COPY(copy, &r->c->plan)
+        if (copy->role == PL_ROLE_HOLDER && copy->gone)
+            return "the first rotation after a member has left";
     return m->reshared ? "the first rotation after a reshare or repair" : NULL;
 }
 
@@ -121,7 +124,7 @@ static pl_err begin_epoch(struct pl_rotated *out, struct rotation *r)
     m->first = (m->has_first ? c->plan.version : m->latest) + 1;
     /* Format 1 cannot record that a rotation has followed the last reshare. */
     m->has_latest |= m->has_first || r->view.m.reshared;
-    PL_REQUIRE(m->first <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
+    PL_REQUIRE(m->first <= PL_LIMIT_THRESHOLD_VERSIONS, THRESHOLD_VERSIONS);
     r->ceremony.parties = r->view.m.n;
     for (unsigned i = 1; i <= r->view.m.n; i++)
         r->ceremony.party[i - 1] =

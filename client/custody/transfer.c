@@ -1,6 +1,6 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
-#include "client/custody/custody.h"
+#include "client/custody/fresh.h"
 #include "client/custody/parcels.h"
 #include "client/vault_list/team.h"
 
@@ -262,20 +262,42 @@ static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
 
 /* ---- The transfer ---------------------------------------------------------------------------- */
 
+static bool is_hand_over(const struct pl_custody *c, const struct pl_api_transfer *m)
+{
+    return c->plan.moves && !m->has_version;
+}
+
 static pl_err send_request(struct reply *out, const struct pl_custody *c,
                            const struct pl_copy *source, const struct pl_api_transfer *m)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     PL_TRY(pl_api_write_transfer(&body, m));
     return ask(out, c, &pl_location_of(c, source)->replica,
-               c->plan.moves ? "/hand_over" : "/replicate", pl_wr_span(&body), m->has_statements);
+               is_hand_over(c, m) ? "/hand_over" : "/replicate", pl_wr_span(&body),
+               m->has_statements);
+}
+
+/* Sends the request with the holders that the plan knows, and again if the source counts others. */
+static pl_err send_declared(struct reply *out, const struct pl_custody *c,
+                            const struct pl_copy *source, struct pl_api_transfer m)
+{
+    struct declaration d PL_CLEANUP(declaration_free) = {0};
+    if (!is_hand_over(c, &m))
+        declare(&m, &d, &c->plan);
+    const pl_err e = send_request(out, c, source, &m);
+    if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && (c->plan.of_team || m.has_version))
+        m.has_replaces = false; /* the roster still lists that vault */
+    else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && !is_hand_over(c, &m))
+        PL_TRY(declare_outdated(&m, &d, c, source));
+    else
+        return e;
+    return send_request(out, c, source, &m);
 }
 
 static pl_err seal(struct reply *out, const struct pl_custody *c, const struct pl_copy *source,
                    const struct pl_copy *target, struct pl_span offer)
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
-    struct declaration d PL_CLEANUP(declaration_free) = {0};
     struct pl_api_transfer m = {
         .offer = offer, .has_owner = !c->plan.of_team, .has_owner_name = !c->plan.of_team};
     PL_TRY(pl_custody_owner_name(&m.owner_name, c, source));
@@ -284,16 +306,31 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     m.has_statements = s.n > 0;
     m.statements = (struct pl_spans){s.carrier, s.n};
     memcpy(m.vault_id, target->vault_id, sizeof(m.vault_id));
-    if (!c->plan.moves)
-        declare(&m, &d, &c->plan);
-    const pl_err e = send_request(out, c, source, &m);
-    if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
-        m.has_replaces = false; /* the roster still lists that vault */
-    else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && !c->plan.moves)
-        PL_TRY(declare_outdated(&m, &d, c, source));
-    else
-        return e;
-    return send_request(out, c, source, &m);
+    return send_declared(out, c, source, m);
+}
+
+static pl_err ask_offer(struct reply *out, const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_replica vault = {.place = pl_location_of(c, copy)->replica.place};
+    return ask(out, c, &vault, "/v1/import-key?hybrid", (struct pl_span){0}, false);
+}
+
+pl_err pl_transfer_version(struct pl_version_parcel *out, const struct pl_custody *c,
+                           const struct pl_copy *source, const struct pl_copy *target,
+                           uint32_t version)
+{
+    struct reply offer PL_CLEANUP(reply_free) = {0};
+    struct reply sealed PL_CLEANUP(reply_free) = {0};
+    PL_TRY(ask_offer(&offer, c, target));
+    struct pl_api_transfer m = {
+        .offer = pl_result_span(offer.result), .has_version = true, .version = version};
+    memcpy(m.vault_id, target->vault_id, sizeof(m.vault_id));
+    PL_TRY(send_declared(&sealed, c, source, m));
+    PL_TRY(ask_offer(&offer, c, source));
+    out->sealed = sealed.result;
+    out->offer = offer.result;
+    sealed.result = offer.result = NULL;
+    return PL_OK;
 }
 
 static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
@@ -301,9 +338,8 @@ static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
                              struct pl_copy *target)
 {
     struct reply offer PL_CLEANUP(reply_free) = {0};
-    const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
     *out_blamed = target;
-    PL_TRY(ask(&offer, c, &vault, "/v1/import-key?hybrid", (struct pl_span){0}, false));
+    PL_TRY(ask_offer(&offer, c, target));
     const pl_err e = seal(out, c, source, target, pl_result_span(offer.result));
     const enum pl_code code = pl_err_code(e);
     if (code != PL_E_TRANSFER_PROFILE && code != PL_E_TRANSFER_TARGET &&

@@ -4,6 +4,7 @@
 #include "client/hsm/round.h"
 #include "client/team/draft.h"
 #include "client/vault_list/documents.h"
+#include "private/creation.h"
 #include "private/upgrade.h"
 
 #include <string.h>
@@ -31,11 +32,25 @@ static pl_err add_annex(struct pl_team *team)
     return pl_team_draft_set_annex(team, PL_LIT(PL_ANNEX_FIRST));
 }
 
+/* A team that has given up its threshold has chosen whole keys. One that never had any has not. */
+static bool has_had_threshold(const struct pl_team *team)
+{
+    const struct pl_chain *chain = &team->anchor->list->chain;
+    for (size_t i = 0; i < chain->n; i++)
+        if (chain->roster[i]->m.has_threshold)
+            return true;
+    return team->draft->m.has_threshold;
+}
+
 pl_err pl_team_upgrade(struct pl_team *team)
 {
     pl_hsm_enter();
     PL_TRY(pl_draft_open(team));
     team->draft->has_passed_gate = true;
+    if (!pl_team_is_upgraded(team) && !has_had_threshold(team)) {
+        team->draft->m.has_threshold = true;
+        team->draft->m.threshold = PL_DEFAULT_THRESHOLD;
+    }
     if (!pl_team_draft_annex(team).n)
         return add_annex(team);
     if (!pl_json_member(pl_team_draft_annex(team), "holds").n)

@@ -166,9 +166,6 @@ void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
 bool pl_hsm_expects_restart(const struct pl_hsm *hsm);
 void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */
 
-/* How many replicas a new key gets: spec->replicas, or the default if that applies to it. */
-size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
-
 /* ---- key.c ----------------------------------------------------------------------------------- */
 
 /* Sets the current place and path of a descriptor's entry. True if that is a successor of the vault

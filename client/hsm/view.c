@@ -1,8 +1,8 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/vault_list/team.h"
-#include "policy/transfer.h"
 #include "policy/team/annex.h"
+#include "private/creation.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -101,10 +101,13 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     PL_TRY(pl_hsm_folder_number(&replicas, hsm->folder, "/replicas"));
     PL_TRY(pl_hsm_folder_number(&threshold, hsm->folder, "/threshold"));
     const struct pl_roster *roster = pl_anchor_roster(v->anchor);
-    if (roster)
-        replicas = (unsigned)(roster->m.replicas < v->places ? roster->m.replicas : v->places);
-    hsm->default_replicas = replicas;
-    hsm->default_threshold = roster ? (unsigned)roster->m.threshold : threshold;
+    if (roster) {
+        replicas = (unsigned)roster->m.replicas;
+        threshold = roster->m.has_threshold ? (unsigned)roster->m.threshold : 1;
+    }
+    replicas = replicas ? replicas : PL_DEFAULT_REPLICAS;
+    hsm->default_replicas = replicas < v->places ? replicas : (unsigned)v->places;
+    hsm->default_threshold = threshold ? threshold : PL_DEFAULT_THRESHOLD;
     if (is_news(hsm, v)) {
         note_configuration(hsm, roster);
         hsm->changed_ms = hsm->anchor ? pl_now_ms() : 0;
@@ -226,25 +229,11 @@ void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent)
         hsm->refresher_busy = false;
 }
 
+/* A borrowed pl_hsm has read no defaults. */
 bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    return roster && roster->m.threshold > 1;
-}
-
-/* A caller's policy is never given more replicas than it states, since each counts its own quotas.
- */
-size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
-{
-    const struct pl_span policy = pl_without_bom(pl_span_of(spec->policy));
-    const size_t wanted = hsm->default_replicas;
-    uint64_t allowed = 0;
-    if (spec->replicas || spec->threshold || spec->vault || spec->grant.n || !pl_hsm_manages(hsm))
-        return spec->replicas;
-    if (!policy.n)
-        return wanted;
-    (void)!pl_undecimal(&allowed, pl_json_member(pl_json_member(policy, "lifecycle"), "replicas"));
-    return pl_policy_transfer_entry(policy).n && allowed >= wanted ? wanted : 0;
+    return roster ? roster->m.threshold > 1 : hsm->default_threshold > 1;
 }
 
 void pl_hsm_views_free(struct pl_hsm *hsm)

@@ -251,16 +251,6 @@ static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app,
                                                           .terms = pl_wr_span(&terms)});
 }
 
-/* A sealed import opens in one vault, so a team's key is whole, and is replicated from there. */
-static pl_err choose_offline_custody(struct pl_hsm_key_spec *spec, const char **out_why_whole,
-                                     struct pl_hsm *hsm)
-{
-    if (hsm->anchor->team)
-        return pl_hsm_choose_custody(spec, out_why_whole, hsm, PL_SOURCE_SEALED);
-    *out_why_whole = pl_why_never_shared(spec, PL_SOURCE_SEALED);
-    return PL_OK;
-}
-
 /* NULL unless the caller may sign an offer. */
 static const struct pl_priv *offer_signer(const struct pl_anchor *anchor, const struct pl_app *app)
 {
@@ -285,7 +275,7 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only %s prepares an offline import",
                               hsm->anchor->team ? "an administrator or a creator" : "the owner");
     PL_TRY(pl_hsm_require_protected(hsm));
-    PL_TRY(choose_offline_custody(&t.spec, &(const char *){NULL}, hsm));
+    PL_TRY(pl_hsm_choose_custody(&t.spec, &(const char *){NULL}, hsm, PL_SOURCE_SEALED));
     PL_TRY(find_target(&t, hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
     const pl_err e = check_importer(app, hsm->anchor, pl_wr_span(&t.placement.policy));
@@ -481,7 +471,8 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
                         .policy = {m.terms.policy.p, m.terms.policy.n},
                         .exportable = m.terms.exportable, .fault_check = m.terms.fault_check);
     const char *why_whole;
-    PL_TRY(choose_offline_custody(&spec, &why_whole, hsm));
+    spec.threshold = 1; /* whoever prepared the import has accepted a whole key */
+    PL_TRY(pl_hsm_choose_custody(&spec, &why_whole, hsm, PL_SOURCE_SEALED));
     spec.vault = vault.text;
     PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));
     PL_TRY(pl_hsm_place_exactly(&placement, hsm, spec.name, place, m.terms.policy));

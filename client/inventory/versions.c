@@ -26,7 +26,10 @@ struct pl_reach pl_entry_reach(const struct pl_health_entry *e)
     if (!newest)
         return (struct pl_reach){0};
     const uint32_t held = newest->version;
-    const uint32_t derived = e->key.threshold ? last_derived(e, newest) : UINT32_MAX;
+    const uint32_t fresh = pl_fresh_after(&e->plan.fresh, held);
+    const uint32_t derived = e->key.threshold ? last_derived(e, newest)
+                             : fresh          ? fresh - 1
+                                              : UINT32_MAX;
     return (struct pl_reach){held, derived > held ? derived : held};
 }
 
@@ -142,7 +145,7 @@ static const char *say_remaining(struct pl_health *h, const struct pl_health_ent
 {
     const enum pl_key_type type = pl_key_type_of(pl_span_str(e->key.type));
     const unsigned k = e->key.threshold;
-    const uint32_t last = k ? pl_threshold_last_version(type) : pl_versions_max(type);
+    const uint32_t last = k ? PL_LIMIT_THRESHOLD_VERSIONS : pl_versions_max(type);
     if (is_nearly_spent(c->is->version, last))
         return pl_health_text(h,
                               "it is at version %u, and can have no more than %u; rotate it less "

@@ -5,6 +5,7 @@
 #include "client/records/sync/sync.h"
 #include "client/vault_list/team.h"
 #include "private/restore.h"
+#include "private/threshold.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,6 +193,11 @@ static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer 
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
         return e == PL_OK && *out ? refuse_if_lost(out) : e;
     const struct pl_hsm_key_spec spec = spec_of(w, name);
+    if (spec.replicas && pl_hsm_prefers_threshold(w->kv->hsm))
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "the key of the KV secrets would be whole in each vault, because "
+                              "threshold keys need three vaults; add vaults, or accept that with "
+                              "`pleiad team set --threshold 1`");
     e = pl_hsm_key_create(&created, w->kv->hsm, &spec);
     PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
     return pl_kv_key_open_own(out, w, name);

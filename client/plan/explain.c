@@ -75,7 +75,7 @@ static const struct {
                        "only vault %s has the newest version; `pleiad key rotate "
                        "--key KEY` gives it to the others"},
     [PL_LEFT_VERSION_LOST] =
-        {PL_E_REPLICA_LAGS, "vault %s and the other members lack the key's last version; restore a "
+        {PL_E_REPLICA_LAGS, "vault %s and the other holders lack the key's last version; restore a "
                             "newer backup, or make a new version with `pleiad key rotate --fresh`"},
     [PL_LEFT_BEHIND] = {PL_E_REPLICA_LAGS,
                         "vault %s missed a rotation, and can catch up only while "

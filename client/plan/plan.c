@@ -257,12 +257,29 @@ static bool min_version_in_force(const struct pl_plan *p)
     return p->min_version != 0;
 }
 
+/* Whether a holder can pass on the next version of this replica, or may have it unseen. */
+static bool has_next_version(const struct pl_plan *p, const struct pl_copy *c, bool or_unseen)
+{
+    PL_EACH_COPY(h, p)
+        if (pl_copy_stays(h) && (h->version > c->version || (or_unseen && !h->version)))
+            return true;
+    return false;
+}
+
+static bool lacks_fresh_version(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return pl_fresh_has(&p->fresh, c->version + 1);
+}
+
 /* Without a shared secret a new version is random, so only the key's one holder may add it. */
 static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 {
     if (pl_plan_has_members(p))
         return c->version < pl_plan_usable_version(p) ||
                c->version < pl_derived_last(&p->derived, c->epoch);
+    if (lacks_fresh_version(p, c))
+        return c == p->generator ||
+               ((pl_copy_stays(c) || c->role == PL_ROLE_INCOMING) && has_next_version(p, c, false));
     return c->derives || (c->versions_due && is_holder(c));
 }
 
@@ -275,8 +292,9 @@ static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
 
 static struct pl_action behind(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
-    const bool lost =
-        pl_plan_has_members(p) && c->version && c->version < newest && !may_rotate(p, c);
+    const bool is_nowhere =
+        pl_plan_has_members(p) || (lacks_fresh_version(p, c) && !has_next_version(p, c, true));
+    const bool lost = is_nowhere && c->version && c->version < newest && !may_rotate(p, c);
     return left(lost ? PL_LEFT_VERSION_LOST : PL_LEFT_BEHIND, c);
 }
 

@@ -21,6 +21,7 @@
 #include "client/plan/copy.h"
 #include "client/shares/kinds.h"
 #include "client/records/kinds/derived.h"
+#include "client/records/kinds/fresh.h"
 
 enum pl_action_kind {
     PL_DO_NOTHING = 0,
@@ -63,6 +64,7 @@ struct pl_plan {
     uint32_t version, min_version;
     uint32_t retired_below; /* the min_version that is no longer due, which a restore may undo */
     struct pl_derived derived;
+    struct pl_fresh fresh;
     unsigned copies;
     bool moves; /* the transfer is a hand-over from the holder that is leaving */
 
@@ -98,6 +100,7 @@ struct pl_plan {
     bool lacks_quorum; /* the policy is taken to refuse what the vaults reserve for the quorum */
     bool assured;      /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;
+    const struct pl_copy *generator; /* the replica that is to generate `version`, if it is fresh */
 
     struct pl_copy *copy;
     size_t n;
@@ -114,7 +117,7 @@ enum pl_obstacle {
     PL_LEFT_MIN_VERSION,    /* likewise */
     PL_LEFT_MATERIAL,       /* a version has other material here */
     PL_LEFT_AHEAD,          /* only this holder has its newest version */
-    PL_LEFT_VERSION_LOST,   /* a threshold key had a version that its members lack */
+    PL_LEFT_VERSION_LOST,   /* the key had a version that its holders cannot derive */
     PL_LEFT_BEHIND,         /* it lacks a version, and cannot get it now */
     PL_LEFT_UNREVIEWED,     /* an unfinished change of policy needs a person */
     PL_LEFT_NOT_OWNER,      /* only the owner can go on */

@@ -68,6 +68,7 @@ void pl_plan_take_wanted(struct pl_plan *p, const struct pl_api_wanted *m)
     pl_plan_take_state(p, m);
     p->version = (uint32_t)m->version;
     p->derived = pl_wanted_derived(m);
+    p->fresh = pl_wanted_fresh(m);
     p->min_version = (uint32_t)m->min_version;
     p->reviewed = m->reviewed;
     memcpy(p->policy, m->policy, sizeof(p->policy));

@@ -6,12 +6,13 @@
 #include "private/customers.h"
 #include "private/founding.h"
 #include "private/new_name.h"
+#include "private/creation.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024 };
+enum { TEXT_BYTES = 64 * 1024 };
 
 pl_err pl_folder_write_line(const char *folder, const char *name, struct pl_span text)
 {
@@ -52,7 +53,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
                               .has_nonce = true,
                               .policies = {&annex, 1},
                               .quorum = 1,
-                              .replicas = s->replicas ? s->replicas : REPLICAS,
+                              .replicas = s->replicas ? s->replicas : PL_DEFAULT_REPLICAS,
                               .serial = 1,
                               .has_threshold = s->threshold > 1,
                               .threshold = s->threshold};
@@ -128,6 +129,8 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a customer's folder", folder);
     PL_TRY(spec.replicas ? PL_OK : pl_hsm_folder_number(&spec.replicas, folder, "/replicas"));
     PL_TRY(spec.threshold ? PL_OK : pl_hsm_folder_number(&spec.threshold, folder, "/threshold"));
+    if (!spec.threshold)
+        spec.threshold = PL_DEFAULT_THRESHOLD;
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(first_roster(&r, c, &spec));
     PL_TRY(spec.changes ? add_founders(&r, c, &spec) : PL_OK);

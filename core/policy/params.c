@@ -38,13 +38,17 @@ ACCOUNT_FOR(operation, 0,
 ACCOUNT_FOR(export, PL_API_BIT(export, version), PL_API_BIT(export, prepared));
 ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
             PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, shown) | PL_API_BIT(rotate, shown_by) |
-                PL_API_BIT(rotate, version));
+                PL_API_BIT(rotate, version) | PL_API_BIT(rotate, fresh) |
+                PL_API_BIT(rotate, offer) | PL_API_BIT(rotate, parcel) |
+                PL_API_BIT(rotate, vault_id));
 /* The offer must be that of vault_id, and the named owner must make or sign the request. `holders`
- * and `replaces` change the count of replicas, but not where this one goes. */
+ * and `replaces` change the count of replicas, but not where this one goes. `version` only
+ * sends less. */
 ACCOUNT_FOR(transfer, PL_API_BIT(transfer, owner) | PL_API_BIT(transfer, vault_id),
             PL_API_BIT(transfer, offer) | PL_API_BIT(transfer, owner_name) |
                 PL_API_BIT(transfer, holders) | PL_API_BIT(transfer, replaces) |
-                PL_API_BIT(transfer, shown) | PL_API_BIT(transfer, shown_by));
+                PL_API_BIT(transfer, shown) | PL_API_BIT(transfer, shown_by) |
+                PL_API_BIT(transfer, version));
 
 static struct pl_wr summary_of(struct pl_params *p)
 {

@@ -77,7 +77,7 @@ static pl_err check_ranges(const struct pl_membership *m)
         PL_REQUIRE(range.first == range.last || pl_membership_derives(m, epoch), CEREMONY_STATE);
         before = range.last;
     }
-    PL_REQUIRE(before <= pl_threshold_last_version(m->type), CEREMONY_STATE);
+    PL_REQUIRE(before <= PL_LIMIT_THRESHOLD_VERSIONS, CEREMONY_STATE);
     return PL_OK;
 }
 

@@ -22,7 +22,8 @@ uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n
     if (pl_type_is_rsa(type))
         return PL_LIMIT_THRESHOLD_RSA_VERSIONS;
     const bool signs = pl_type_has_shares(type);
-    const unsigned most = signs ? PL_LIMIT_THRESHOLD_SIGNING_VERSIONS : PL_LIMIT_THRESHOLD_VERSIONS;
+    const unsigned most =
+        signs ? PL_LIMIT_THRESHOLD_SIGNING_VERSIONS : PL_LIMIT_THRESHOLD_ENCRYPTION_VERSIONS;
     /* A reshare's messages grow with this number, which is 16 for a key that is 2 of 4. */
     const unsigned weight = n * (signs ? n : pl_subkey_count(k, n));
     return weight > 16 ? most * 16 / weight : most;

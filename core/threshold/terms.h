@@ -36,11 +36,6 @@ uint32_t pl_threshold_oldest_with_room(const struct pl_membership *old, unsigned
                                        uint32_t added);
 /* How long an epoch must have been retired before a full key drops it without its owners. */
 enum { PL_EPOCH_AGED_S = 7 * 24 * 3600 };
-/* The highest number that a version may have. Released clients refuse a blob above 256. */
-static inline uint32_t pl_threshold_last_version(enum pl_key_type type)
-{
-    return type == PL_KEY_AES256_GCM ? PL_LIMIT_THRESHOLD_VERSIONS : 1024;
-}
 /* How many members a new key may lack. The others suffice to wrap, and to reshare without force. */
 unsigned pl_threshold_vacancies_max(unsigned k, unsigned n);
 

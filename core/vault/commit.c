@@ -257,6 +257,8 @@ static enum pl_op stronger_than_rotation(const struct pl_turn *t)
 
 static enum pl_op stronger_operation(const struct pl_vault *v, const struct pl_turn *t)
 {
+    if (t->call.op == PL_OP_REPLICATE && t->version) /* only a holder can open that parcel */
+        return PL_OP_ROTATE;
     return pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
 }
 

@@ -597,6 +597,12 @@ struct use_request {
 };
 
 /* hand_over and replicate. The target is in act.params, and the policy for it in `document`. */
+/* What a rotation says about a fresh version of a replicated key. The spans are valid in prepare. */
+struct fresh_request {
+    bool generates;
+    struct pl_span parcel, offer;
+    uint8_t source[32];
+};
 struct transfer_request {
     struct pl_span offer; /* borrows the body */
     bool by_application;  /* pl_application_replicates(), to a vault of the roster */
@@ -732,8 +738,9 @@ struct pl_turn {
     bool has_seed;  /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
     struct pl_span shown, shown_by; /* rotate, transfer: another vault's key statement */
+    struct fresh_request fresh;     /* rotate */
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */
-    uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
+    uint32_t version;               /* export, replicate: which; rotate: the new minimum; or 0 */
     uint32_t missed_min_version;    /* freeze: what a restored copy lacks; 0: nothing */
     uint8_t missed_policy[32];      /* likewise */
     bool has_source;                /* create: change.spent[0] is an import or a ticket */

@@ -11,7 +11,7 @@ lib_vault = static_library('pl_vault', 'backup.c', 'boot.c', 'change.c', 'code.c
   'member/commit.c', 'member/epochs.c', 'member/frozen.c', 'member/member.c', 'member/open.c', 'member/rounds.c',
   'member/retirement.c', 'member/rsa.c', 'member/shares.c', 'member/signers.c', 'member/subkeys.c', 'member/uses.c',
   'ops/agree.c',
-  'ops/confirm.c', 'ops/create.c', 'ops/derive.c', 'ops/further.c', 'ops/import.c', 'ops/mac.c', 'ops/parcel.c',
+  'ops/confirm.c', 'ops/create.c', 'ops/derive.c', 'ops/fresh.c', 'ops/further.c', 'ops/import.c', 'ops/mac.c', 'ops/parcel.c',
   'ops/random.c', 'ops/receive.c', 'ops/replicas.c', 'ops/sign.c', 'ops/ticket.c', 'ops/transfer.c', 'ops/use.c',
   'ops/wrap.c', 'rebuild/cards.c', 'rebuild/descriptor.c', 'rebuild/masks.c', 'rebuild/offers.c', 'rebuild/steps.c', 'rebuild/target.c',
   'records/guarded.c', 'records/guarded_batch.c', 'records/guarded_proofs.c', 'records/guarded_votes.c',

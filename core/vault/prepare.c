@@ -107,6 +107,11 @@ static pl_err read_rotate(struct pl_turn *t, struct pl_api_create *m, struct pl_
     PL_TRY(pl_api_read_rotate(&r, in));
     PL_REQUIRE(!r.has_min_version || !(r.has_seed || r.has_version), USE_MEMBER);
     PL_REQUIRE(!r.has_seed || r.has_version, JSON_MISSING);
+    PL_REQUIRE(r.has_parcel == r.has_offer && r.has_parcel == r.has_vault_id, JSON_MISSING);
+    PL_REQUIRE(!(r.fresh || r.has_parcel) || r.has_version, JSON_MISSING);
+    PL_REQUIRE(r.fresh + r.has_parcel + r.has_seed <= 1 && !(r.fresh && r.has_shown), USE_MEMBER);
+    t->fresh = (struct fresh_request){.generates = r.fresh, .parcel = r.parcel, .offer = r.offer};
+    memcpy(t->fresh.source, r.vault_id, sizeof(t->fresh.source));
     t->version = (uint32_t)r.min_version;
     t->next_version = (uint32_t)r.version;
     t->has_seed = r.has_seed;
@@ -122,6 +127,7 @@ static pl_err read_transfer(struct pl_turn *t, struct pl_api_create *m, struct p
     struct pl_api_transfer x;
     PL_TRY(pl_api_read_transfer(&x, in));
     PL_REQUIRE(x.has_owner == x.has_owner_name, JSON_MISSING);
+    t->version = (uint32_t)x.version;
     t->transfer.offer = x.offer;
     t->transfer.replaces = x.replaces;
     t->transfer.holders = x.holders;

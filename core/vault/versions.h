@@ -10,8 +10,9 @@
  * again. Everything before the secret's length is associated data.
  *
  * A key that can be rotated ends with version 0, a secret that only its replicas share. A new
- * version of a replicated key follows from that secret and the version's seed, which is otherwise
- * zero. So every replica rotates by itself, and no material passes between them.
+ * version of a replicated key follows from that secret, or from the last fresh version
+ * (ops/fresh.h), and from the version's seed, which is otherwise zero. So every replica makes a
+ * routine rotation by itself, and no material passes between them.
  */
 #ifndef PL_VAULT_VERSIONS_H
 #define PL_VAULT_VERSIONS_H

@@ -204,14 +204,15 @@ struct pl_hsm_key_spec {
     bool fault_check;       /* the vault verifies each signature before it returns it */
     bool auto_migrate;      /* accept a policy that lets new builds in without the owner */
     /* How many vaults are to hold the key. Only for the owner and pl_hsm_key_add(). The default
-     * is the number in the folder's file `replicas`; it is 1 without that file, with `vault`, and
-     * with a policy that does not allow as many.
+     * is 3, or the number in the folder's roster or its file `replicas`; it is 1 with `vault`, and
+     * never more than the policy allows.
      * A policy without lifecycle.replicas gets this number, and one without vault_profiles gets
      * those of the anchor. */
     size_t replicas;
-    /* Makes an ed25519 or aes256_gcm key a threshold key, which this many of its members can use;
-     * see pleiad-threshold(7). With 1 the key is whole. The default is the number in the folder's
-     * file `threshold` or in its roster, unless `exportable`, `replicas` or `vault` is set. */
+    /* Makes a threshold key, which this many of its members can use; see pleiad-threshold(7). With
+     * 1 the key is whole. The default for ed25519, x25519 and aes256_gcm is 2, or the number in the
+     * folder's roster or its file `threshold`, unless `exportable`, `replicas` or `vault` is set.
+     */
     size_t threshold;
     size_t members; /* default: usually threshold + 2; see pleiad-threshold(7) */
     size_t vendors; /* the members run on TEEs of at least so many vendors */
@@ -315,8 +316,8 @@ struct pl_hsm_options {
     struct pl_bytes iv;
     /* pl_hsm_approval_request(): the reason and the file's name that approvers are shown. */
     const char *reason, *file_name;
-    /* rotate: generate material that is independent of the earlier versions. For a threshold key
-     * this needs every member, and no earlier backup has the result. Replicas cannot do it. */
+    /* rotate: generate material that is independent of the earlier versions. No earlier backup has
+     * the result. A threshold key needs every member for it. */
     bool fresh;
     /* sign with PSS: the salt's length in bytes, if has_salt_length is set; default: the digest's
      * length. */

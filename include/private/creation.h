@@ -1,14 +1,19 @@
-/* What the creator of a key is told, beyond the public headers. All texts are for people. */
+/* The defaults of a new key, and what its creator is told. All texts are for people. */
 #ifndef PL_PRIVATE_CREATION_H
 #define PL_PRIVATE_CREATION_H
 
 #include "private/import.h"
 #include "private/rights.h"
 
-/* For a caller that has itself decided to ask for a whole key. pl_hsm_key_caveat() then gives the
- * static text `why` as the reason, unless the key would have been whole anyway. `key` may be NULL.
- */
-void pl_hsm_key_explain_whole(struct pl_hsm_key *key, const char *why);
+/* The custody of a new key, unless the roster or a sole owner's folder has other numbers. */
+enum { PL_DEFAULT_THRESHOLD = 2, PL_DEFAULT_REPLICAS = 3 };
+
+/* Writes a sole owner's defaults into the policy of a grant, since the application has no other way
+ * to learn them. A threshold key gets the folder's vault profiles, by which its members verify each
+ * other. A whole key gets lifecycle.replicas if the owner has chosen single copies. */
+[[nodiscard]] pl_err pl_grant_follow_defaults(struct pl_wr *policy, struct pl_app *app,
+                                              const char *folder, const char *type);
+
 /* Whether an offline import of this key departs from a default of threshold keys. If so, `out` has
  * the warning. */
 bool pl_hsm_offer_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_hsm *hsm,

@@ -131,7 +131,7 @@ struct pl_team_change {
     const struct pl_restored *restored;
     size_t restores;
 
-    /* New ed25519 and aes256_gcm keys are threshold keys that this many members can use, unless
+    /* New ed25519, x25519 and AES keys are threshold keys that this many members can use, unless
      * their creator says otherwise; 1: they are whole. */
     unsigned threshold;
 

@@ -15,12 +15,12 @@ size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
 /* How many bytes longer than its plaintext a blob of this AES key is: 36 for a whole key, and 345
  * for one that is 2 of 4. It never changes. */
 size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
-/* Whether pl_hsm_rotate() has given a threshold key a version that no earlier backup can derive. */
+/* Whether pl_hsm_rotate() has added a version that no earlier backup can derive. */
 bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r);
 
-/* Whether this is an upgraded team whose default is threshold keys. That default then also covers
- * applications' keys, and keys whose uses need approval get a size at which one approval is one use
- * if the vaults allow it. */
+/* Whether threshold keys are the default, as they are unless the owner or the team has chosen whole
+ * keys. Keys whose uses need approval then get a size at which one approval is one use, if the
+ * vaults allow it. */
 bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm);
 /* One line for the creator of a key, or NULL in *out if there is nothing to say: that the key is
  * whole although threshold keys are the default, that it needs all its members, that one

@@ -174,7 +174,8 @@ def a_failed_start_gives_its_reason():
     """The registry refuses a database that is a link."""
     os.makedirs('broken/registryd', 0o700)
     os.symlink(here('linked.db'), 'broken/registryd/entries.db')
-    done = run(PLEIAD, 'dev', 'up', '--sole-owner', '--dir', 'broken', '--vaults', '1')
+    done = run(PLEIAD, 'dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--dir', 'broken',
+               '--vaults', '1')
     run(PLEIAD, 'dev', 'down', '--dir', 'broken')
     refuses(done, '[REGISTRY_STORE] [DEV_START]')
     assert not os.path.exists('linked.db')
@@ -342,7 +343,7 @@ def with_a_runtime_folder():
 
 
 def a_sole_owner():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'login')
 
 
@@ -423,7 +424,7 @@ def the_limits_that_remain():
     refuses(run(PLEIAD, 'dev', 'up', '--team', '--dir', here('a:b')), 'has a colon')
     deepest = folder_of(3000, 'deepest')
     try:
-        pleiad('dev', 'up', '--sole-owner', '--vaults', '1', '--dir', deepest)
+        pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1', '--dir', deepest)
         refuses(run(PLEIAD, 'dev', 'up', '--drop', '1', '--dir', deepest), 'at least one vault must remain')
         stop(start_agent(deepest, '--dir', deepest))
     finally:

@@ -24,7 +24,7 @@ rest='[^;]*'
 ok "a wrong folder" fails ".pleiad: no Pleiad folder was found; name yours with --dir$rest" key list
 ok "a key's name in a wrong folder" fails "db: there is no such descriptor file, and no folder $rest; name $rest--dir$rest" key recover --key db
 
-quietly pleiad dev up --sole-owner --witnesses
+quietly pleiad dev up --sole-owner --replicas 1 --threshold 1 --witnesses
 for who in ci ann; do
     quietly openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out $who.pem
     quietly openssl pkey -in $who.pem -pubout -out $who.pub
@@ -128,9 +128,9 @@ done
 export PLEIAD_HOME=$work/team
 quietly pleiad team init ann --no-passphrase --dir empty
 ok "a team without vaults" fails "x: the team has no vaults yet; add them $rest" key create --type p256 --name x --dir empty
-quietly pleiad dev up --sole-owner --vaults 2
+quietly pleiad dev up --sole-owner --threshold 1 --vaults 2
 quietly pleiad dev up --replace 1 --replace 2
-quietly pleiad key create --type ed25519 --name plain
+quietly pleiad key create --type ed25519 --name plain --replicas 1
 mkdir "$PLEIAD_HOME/log/adoption.log" # which stops the adoption before the vaults restart
 ok "an interrupted adoption" run 1 pleiad team init ann --adopt --no-passphrase
 rmdir "$PLEIAD_HOME/log/adoption.log"

@@ -9,7 +9,7 @@ json() { python3 -c "import json,sys; d=json.load(open('$work/out')); sys.exit(n
 split() { "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name "$@" < secret; }
 recover() { "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor "$1" > again 2> said && cmp secret again; }
 
-"$PLEIAD" dev up --sole-owner --vaults 3 > /dev/null
+"$PLEIAD" dev up --sole-owner --replicas 1 --threshold 1 --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 python3 - "$examples/../tests/e2e/disk.json" << 'END'
 import json, sys

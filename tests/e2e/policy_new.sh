@@ -11,7 +11,7 @@ denied() { ! pleiad "$@" > denied.out 2> "$work/err" && says 'denied|DENIED' && 
 unchanged() { ! pleiad "$@" > /dev/null 2> "$work/err" && says 'denied|DENIED' && run 0 pleiad policy render --json --key release && prints at_least; }
 app() { pleiad sim run --as "$1" --measured anchor.json -- "$PLEIAD" "${@:2}" --anchor anchor.json; }
 
-pleiad dev up --sole-owner --vaults 2 > /dev/null
+pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 2 > /dev/null
 pleiad identity anchor --out anchor.json
 pleiad identity new --dir ben > /dev/null
 for who in ci ann; do openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out $who.pem; done

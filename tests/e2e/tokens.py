@@ -49,7 +49,7 @@ def save(name, text):
 
 
 def set_up(issuer, foreign):
-    pleiad("dev", "up", "--sole-owner", "--vaults", "4",
+    pleiad("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", "--vaults", "4",
            "--issuers", save("issuers.json", json.dumps([issuer.row(), foreign.row()])))
     pleiad("identity", "anchor", "--out", "anchor.json")
     asker, mallory = Client("asker"), Client("mallory")

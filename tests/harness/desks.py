@@ -42,7 +42,7 @@ def join(member):
 
 def found(*options):
     """Ann, Ben and Cy are administrators, and two of them are the quorum."""
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     pleiad('dev', 'up', *options)
     pleiad('team', 'invite', '--out', 'invitation.json')
     change('add', '--role', 'admin', '--quorum', '2', join('ben'), join('cy'))

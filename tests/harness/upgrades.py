@@ -36,7 +36,7 @@ class Constellation(Commands):
         self.vault, self.id = {}, {}
 
     def up(self, *args):
-        self.must("dev", "up", "--sole-owner", *args)
+        self.must("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", *args)
         self.vault = {v["number"]: v for v in self.json("dev", "status")["vaults"]}
         self.id = {n: v["vault_id"] for n, v in self.vault.items()}
 

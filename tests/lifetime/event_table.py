@@ -40,7 +40,8 @@ def usable(model, thing):
 
 
 def rotatable(model, thing):
-    return (usable if thing.derives else active)(model, thing) and not (thing.rotates_by_ceremony and thing.missing)
+    """After a member has left, a threshold key's rotation is fresh, and so waits for the repair."""
+    return active(model, thing) and not ((thing.derives or thing.rotates_by_ceremony) and thing.missing)
 
 
 def always(model, thing):
@@ -137,8 +138,8 @@ def of_all(happen, when=always, **more):
     return Event(happen, None, when, needs_every_vault=always, **more)
 
 
-def of_agents(kind, action):
-    return Event(on_agents.shared(kind, action), None, always, is_shared=True, keeps_backup=True, is_toured=False)
+def of_agents(kind, action, is_possible=always):
+    return Event(on_agents.shared(kind, action), None, is_possible, is_shared=True, keeps_backup=True, is_toured=False)
 
 
 def of_requests(happen):
@@ -301,6 +302,7 @@ EVENTS = {
     'put': of_agents(on_agents.SharedPath, on_agents.SharedPath.put),
     'get': of_agents(on_agents.SharedPath, on_agents.SharedPath.get),
     'encrypt': of_agents(on_agents.SharedKey, on_agents.SharedKey.encrypt),
-    'rotate-shared': of_agents(on_agents.SharedKey, on_agents.SharedKey.rotate),
+    'rotate-shared': of_agents(on_agents.SharedKey, on_agents.SharedKey.rotate,
+                               lambda model, thing: not model.unrepaired),
 }
 TOURED = {name: event for name, event in EVENTS.items() if event.is_toured}

@@ -102,7 +102,7 @@ def rotating(thing):
 def rotate(life, thing, admin):
     with rotating(thing):
         thing.rotate(admin)
-    if thing.rotates_by_ceremony:
+    if thing.rotates_by_ceremony or thing.reshared or thing.missing:  # Replicas then get a fresh version too.
         life.model.outdate_backups()
     thing.reshared = False
     use(life, thing, admin)

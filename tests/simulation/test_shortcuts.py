@@ -25,7 +25,7 @@ SHORTCUTS = {
                                                  'with SHA-224', 'with another last byte')},
     'write: zeros at the end': ['skipped'],
 }
-DEPLOYMENT = '''cd /mnt/t && $0 dev up --sole-owner --vaults 2 && echo message >message &&
+DEPLOYMENT = '''cd /mnt/t && $0 dev up --sole-owner --replicas 1 --threshold 1 --vaults 2 && echo message >message &&
     $0 key create --name joint --type ed25519 --threshold 2 -n 2 && $0 sign --key joint --json message &&
     $0 key create --name plain --type p384 && $0 sign --key plain --json message'''
 

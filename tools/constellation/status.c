@@ -4,6 +4,7 @@
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 #include "tools/image/image.h"
+#include "private/creation.h"
 
 #include <string.h>
 
@@ -73,7 +74,9 @@ static unsigned default_threshold(const struct constellation *c)
                                   : tool_read(&text, path, NUMBER_BYTES) == PL_OK
                                       ? pl_trimmed(pl_wr_span(&text))
                                       : PL_LIT("");
-    return pl_undecimal(&k, digits) == PL_OK ? (unsigned)k : 1;
+    if (pl_undecimal(&k, digits) == PL_OK)
+        return (unsigned)k;
+    return c->team.team ? 1 : PL_DEFAULT_THRESHOLD;
 }
 
 static void explain(const struct constellation *c, const struct row *row, const struct health *h)

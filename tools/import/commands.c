@@ -138,10 +138,13 @@ static int load(struct tool *t)
 
 const struct tool_opt tool_key_import_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_KEY_SOURCE_OPTS, TOOL_GRANT_OPT(false),
-    TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
+    TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 3)"),
     TOOL_THRESHOLD_OPTS, TOOL_NEW_DESCRIPTOR_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt prepare_opts[] = {
-    TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_NEW_FILE_OPT, OWNER_OPTS, {0}};
+    TYPE_OPT, TOOL_KEY_SPEC_OPTS,
+    {.name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = 1,
+     .help = "1: accept that an ed25519, x25519 or aes256_gcm key is whole in each of its vaults"},
+    TOOL_NEW_FILE_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt seal_opts[] = {
     OFFER_OPT,
     {.name = "dry-run", .arg = TOOL_FLAG, .help = "only verify and print the offer; read no key"},
@@ -154,7 +157,8 @@ const struct tool_cmd tool_import[] = {
      .summary = "write an offer: a vault's evidence and import key, and the new key's terms",
      .args = "",
      .opts = prepare_opts,
-     .example = "pleiad import prepare --type ed25519 --name release --out offer.json",
+     .example =
+         "pleiad import prepare --type ed25519 --name release --threshold 1 --out offer.json",
      .run = prepare},
     {.verb = "seal",
      .summary = "verify an offer without a network, and encrypt a key to it",

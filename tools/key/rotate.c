@@ -106,7 +106,7 @@ const struct tool_opt tool_key_rotate_opts[] = {
     TOOL_MIN_VERSION_OPT,
     {.name = "fresh",
      .arg = TOOL_FLAG,
-     .help = "of a threshold key: generate independent material; every member must take part"},
+     .help = "generate material that no earlier version or backup gives"},
     TOOL_CHANGE_OPTS,
     TOOL_YES_OPT,
     TOOL_CALLER_OPTS,

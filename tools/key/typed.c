@@ -29,11 +29,11 @@ static int check_create(const struct tool *t, bool is_blob)
 static bool read_custody(struct tool *t, struct pl_hsm_key_spec *spec)
 {
     unsigned vendors;
+    spec->threshold = tool_number(t, "threshold", 0);
     if (!tool_takes(t, "replicas"))
         return true;
     const bool good = tool_diversity(t, &vendors);
     spec->replicas = tool_number(t, "replicas", 0);
-    spec->threshold = tool_number(t, "threshold", 0);
     spec->members = tool_number(t, "n", 0);
     spec->vendors = vendors;
     return good;
@@ -163,6 +163,14 @@ int tool_key_public_half(struct tool *t)
     return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);
 }
 
+/* One version of a rotated key would pass for a backup, although it opens only part of the data. */
+static bool is_partial_export(const struct tool *t, const struct tool_use *u)
+{
+    const struct pl_type_row *row = tool_use_row(u);
+    return !tool_text(t, "key-version") && pl_hsm_result_version(u->result) > 1 &&
+           (pl_type_has(row, PL_OP_UNWRAP) || pl_type_has(row, PL_OP_AGREE));
+}
+
 int tool_key_export(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -177,6 +185,11 @@ int tool_key_export(struct tool *t)
     if (code >= 0)
         return code;
     e = tool_note_unsearched(t, e);
+    if (e == PL_OK && is_partial_export(t, &u))
+        return tool_fail_with(t, u.subject, PL_FAIL(CALL_ARGUMENT),
+                              "the key has %u versions, and an export has only one, which decrypts "
+                              "nothing of the others; name each with --key-version",
+                              (unsigned)pl_hsm_result_version(u.result));
     return e == PL_OK ? tool_use_print(t, &u, "private_key", TOOL_OUT_BYTES)
                       : tool_use_fail(t, u.subject, e);
 }
@@ -191,7 +204,7 @@ const struct tool_opt tool_key_create_opts[] = {
      .help = "the type of the key",
      .required = true},
     TOOL_KEY_SPEC_OPTS,
-    TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
+    TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 3)"),
     TOOL_THRESHOLD_OPTS,
     TOOL_GRANT_OPT(false),
     TOOL_NEW_DESCRIPTOR_OPT,

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-enum { OTHERS_MAX = 15, NAME_SIZE = 128, DEFAULT_QUORUM = 2, DEFAULT_THRESHOLD = 2 };
+enum { OTHERS_MAX = 15, NAME_SIZE = 128, DEFAULT_QUORUM = 2 };
 
 /* What the first roster has besides the founder: a change for each --admin, and one for the rest.
  */
@@ -129,14 +129,13 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
                   struct tool_pgp *custodians)
 {
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
-    struct pl_team_spec spec = {
-        .name = team_name(t),
-        .member = t->args[0],
-        .key = {spki, 0},
-        .replicas = (unsigned)tool_number(t, "replicas", 0),
-        .threshold = (unsigned)tool_number(t, "threshold", others->n ? DEFAULT_THRESHOLD : 0),
-        .change = others->list,
-        .changes = others->n};
+    struct pl_team_spec spec = {.name = team_name(t),
+                                .member = t->args[0],
+                                .key = {spki, 0},
+                                .replicas = (unsigned)tool_number(t, "replicas", 0),
+                                .threshold = (unsigned)tool_number(t, "threshold", 0),
+                                .change = others->list,
+                                .changes = others->n};
     const bool adopts = tool_flag(t, "adopt");
     int code = adopts ? adopt_prepare(t, h, &spec, owner) : -1;
     if (code < 0)

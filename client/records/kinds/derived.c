@@ -1,6 +1,8 @@
 /* The derived versions of a threshold key, in the high bits of a wanted state's serial. */
 #include "client/records/kinds/wanted.h"
 
+#include <string.h>
+
 enum { SERIAL_BITS = 53, NUMBER_BITS = 10, NUMBER_MASK = 0x3ff };
 static_assert(PL_WANTED_COUNTER_BITS + PL_DERIVED_EPOCHS * 2 * NUMBER_BITS == SERIAL_BITS,
               "they must fit");
@@ -27,4 +29,21 @@ void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived)
         const struct pl_derived_range r = derived.range[i];
         m->serial |= ((uint64_t)(r.last - 1) << NUMBER_BITS | (r.epoch - 1)) << shift_of(i);
     }
+}
+
+struct pl_fresh pl_wanted_fresh(const struct pl_api_wanted *m)
+{
+    struct pl_fresh fresh = {.exposed = m->has_exposed ? (uint32_t)m->exposed : 0};
+    static_assert(sizeof(fresh.bits) == sizeof(m->fresh));
+    if (m->has_fresh)
+        memcpy(fresh.bits, m->fresh, sizeof(fresh.bits));
+    return fresh;
+}
+
+void pl_wanted_set_fresh(struct pl_api_wanted *m, const struct pl_fresh *fresh)
+{
+    m->has_exposed = pl_fresh_is_exposed(fresh);
+    m->exposed = m->has_exposed ? fresh->exposed : 0;
+    m->has_fresh = pl_fresh_after(fresh, 0) > 0;
+    memcpy(m->fresh, fresh->bits, sizeof(m->fresh));
 }

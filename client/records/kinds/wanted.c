@@ -254,7 +254,7 @@ static bool is_empty(const struct pl_api_wanted *m)
 {
     const bool active = !m->has_state || (strcmp(m->state, "unfreeze") == 0 && !m->state_due.n);
     return active && m->copies <= 1 && !m->has_change && !m->has_incoming && !m->formers.n &&
-           !m->versions_due.n && m->min_version <= 1;
+           !m->versions_due.n && m->min_version <= 1 && !m->has_exposed && !m->has_fresh;
 }
 
 pl_err pl_wanted_write(struct pl_wanted *w)

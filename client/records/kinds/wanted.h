@@ -8,6 +8,7 @@
 
 #include "client/hsm/hsm.h"
 #include "client/records/kinds/derived.h"
+#include "client/records/kinds/fresh.h"
 
 struct pl_sync;
 
@@ -81,6 +82,8 @@ bool pl_change_replaces(const struct pl_api_change_journal *m,
  * derived versions are therefore stored in its high bits. */
 struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m);
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived);
+struct pl_fresh pl_wanted_fresh(const struct pl_api_wanted *m);
+void pl_wanted_set_fresh(struct pl_api_wanted *m, const struct pl_fresh *fresh);
 /* Whether `m` has counted more decisions. The counter wraps, so it is compared as in RFC 1982. */
 static inline bool pl_wanted_is_later(const struct pl_api_wanted *m,
                                       const struct pl_api_wanted *than)

@@ -192,6 +192,9 @@ static struct pl_api_wanted merged(const struct side *base, const struct side *o
         take_equal(&m, &other->m, confirmed);
     m.version = highest->version;
     pl_wanted_set_derived(&m, pl_wanted_derived(highest));
+    struct pl_fresh fresh = pl_wanted_fresh(highest);
+    fresh.exposed = (uint32_t)(other->m.exposed > base->m.exposed ? other : base)->m.exposed;
+    pl_wanted_set_fresh(&m, &fresh);
     return m;
 }
 

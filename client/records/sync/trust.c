@@ -82,6 +82,8 @@ static struct pl_api_wanted harmless_wanted(const struct pl_api_wanted *m)
                                  .state_due = {m->state_due.v, freezes ? m->state_due.n : 0},
                                  .version = m->version,
                                  .versions_due = m->versions_due};
+    const struct pl_fresh fresh = pl_wanted_fresh(m);
+    pl_wanted_set_fresh(&kept, &fresh);
     memcpy(kept.id, m->id, sizeof(kept.id));
     return kept;
 }

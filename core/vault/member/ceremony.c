@@ -307,7 +307,7 @@ static bool skips_near_the_end(const struct pl_turn *t)
 {
     const struct pl_terms *terms = &t->ceremony->terms;
     return t->asked == PL_OP_ROTATE && !pl_type_derives(terms->type) &&
-           terms->m.first > pl_threshold_last_version(terms->type) / 4 * 3;
+           terms->m.first > PL_LIMIT_THRESHOLD_VERSIONS / 4 * 3;
 }
 
 pl_err pl_check_ceremony(struct pl_vault *v, struct pl_turn *t)

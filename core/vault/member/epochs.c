@@ -52,7 +52,7 @@ pl_err pl_member_advance(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->next_version && pl_membership_derives(&m.of, m.of.epochs), KEY_THRESHOLD);
     PL_REQUIRE(!t->has_seed, USE_MEMBER);
     PL_REQUIRE(t->next_version == t->record->birth.typed.versions + 1, ROTATE_VERSION);
-    PL_REQUIRE(t->next_version <= pl_threshold_last_version(m.of.type), THRESHOLD_VERSIONS);
+    PL_REQUIRE(t->next_version <= PL_LIMIT_THRESHOLD_VERSIONS, THRESHOLD_VERSIONS);
     PL_TRY(pl_member_epoch(&v, t->record, &m, m.of.epochs));
     v.number = t->change.use.version = t->next_version;
     v.created_s = env->now.earliest_s > v.created_s ? env->now.earliest_s : v.created_s;

@@ -215,8 +215,7 @@ static pl_err check_epochs(const struct pl_terms *terms, const struct pl_members
     PL_REQUIRE(terms->m.oldest == oldest, CEREMONY_TERMS);
     PL_REQUIRE(terms->m.min_version >= (oldest ? oldest : pl_membership_oldest(old)),
                CEREMONY_TERMS);
-    PL_REQUIRE((rotates ? pl_terms_next(terms, old) : latest) <=
-                   pl_threshold_last_version(terms->type),
+    PL_REQUIRE((rotates ? pl_terms_next(terms, old) : latest) <= PL_LIMIT_THRESHOLD_VERSIONS,
                THRESHOLD_VERSIONS);
     return PL_OK;
 }

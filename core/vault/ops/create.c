@@ -2,6 +2,7 @@
  * dropped if the request is refused. */
 #include "policy/params.h"
 #include "vault/member/member.h"
+#include "vault/ops/fresh.h"
 
 #include <string.h>
 
@@ -160,21 +161,37 @@ pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t)
     return PL_OK;
 }
 
-/* The same replica secret, version number and seed give the same key at every replica. */
+/* The seed follows from the version's number and its base. Nobody chooses it, so replicas that are
+ * rotated independently get the same key. */
+static pl_err set_seed(struct pl_turn *t, const struct key_version *base)
+{
+    uint8_t seed[VERSION_SEED_BYTES] = {0};
+    struct pl_wr w = pl_wr_fixed(seed, sizeof(seed));
+    pl_wr_be32(&w, t->change.use.version);
+    if (base->number != REPLICA_SECRET) {
+        pl_wr_str(&w, SEED_NEXT);
+        pl_wr_bytes(&w, pl_span(base->seed + SEED_ID_AT, SEED_ID_BYTES));
+    }
+    PL_REQUIRE(!t->has_seed || memcmp(t->seed, seed, sizeof(seed)) == 0, USE_MEMBER);
+    memcpy(t->seed, seed, sizeof(seed));
+    return PL_OK;
+}
+
+/* The same base, version number and seed give the same key at every replica. */
 static pl_err generate_shared(struct pl_key_material *out, struct pl_turn *t,
                               const struct pl_env *env)
 {
     const struct record *r = t->record;
-    struct key_version v;
+    struct key_version base;
     struct pl_span shared;
     uint8_t info[32];
     struct pl_wr w = pl_wr_fixed(info, sizeof(info));
     uint8_t *entropy = pl_arena_take(env->secrets, PL_KEY_ENTROPY_BYTES);
     PL_REQUIRE(entropy, NO_MEMORY);
-    PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), REPLICA_SECRET));
-    PL_REQUIRE(pl_version_secret_bytes(&v) == REPLICA_SECRET_BYTES, BUG);
+    PL_TRY(pl_version_base(&base, r, t->change.use.version));
+    PL_TRY(set_seed(t, &base));
     PL_TRY(pl_type_available(env->crypto, r->birth.type));
-    PL_TRY(pl_turn_unseal(&shared, t, env, &v));
+    PL_TRY(pl_turn_unseal(&shared, t, env, &base));
     pl_wr_str(&w, "pleiad replica version 1");
     pl_wr_be32(&w, t->change.use.version);
     PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES, shared, PL_ARR(t->seed),
@@ -182,31 +199,34 @@ static pl_err generate_shared(struct pl_key_material *out, struct pl_turn *t,
     return make_key(out, t, env, r->birth.type, entropy, true);
 }
 
-/* The seed is the version's number. Nobody chooses it, so replicas that are rotated independently
- * get the same key, and an approval of a rotation determines its result. */
-static pl_err set_seed(struct pl_turn *t)
+static pl_err set_fresh_seed(struct pl_turn *t, const struct pl_env *env)
 {
-    uint8_t seed[VERSION_SEED_BYTES] = {0};
-    struct pl_wr w = pl_wr_fixed(seed, sizeof(seed));
+    struct pl_wr w = pl_wr_fixed(t->seed, SEED_ID_AT);
     pl_wr_be32(&w, t->change.use.version);
-    PL_REQUIRE(!t->has_seed || memcmp(t->seed, seed, sizeof(seed)) == 0, USE_MEMBER);
-    memcpy(t->seed, seed, sizeof(seed));
+    pl_wr_str(&w, SEED_FRESH);
+    PL_TRY(pl_random_secret(t->seed + SEED_ID_AT, SEED_ID_BYTES, env, "version seed"));
+    pl_ct_declassify(t->seed, sizeof(t->seed));
     return PL_OK;
+}
+
+static pl_err generate_version(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct birth *b = &t->record->birth;
+    const bool derives = b->typed.replicated && !t->fresh.generates;
+    struct pl_key_material *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
+    PL_REQUIRE(key, NO_MEMORY);
+    if (t->fresh.generates)
+        PL_TRY(set_fresh_seed(t, env));
+    PL_TRY(derives ? generate_shared(key, t, env) : pl_generate_material(key, t, env, b->type));
+    struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
+    v.seed = t->seed;
+    return pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n));
 }
 
 static pl_err add_version(struct pl_turn *t, const struct pl_env *env)
 {
-    const struct birth *b = &t->record->birth;
-    struct pl_key_material *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
-    PL_REQUIRE(key, NO_MEMORY);
-    t->change.use.version = b->typed.versions + 1;
-    if (b->typed.replicated)
-        PL_TRY(set_seed(t));
-    PL_TRY(b->typed.replicated ? generate_shared(key, t, env)
-                               : pl_generate_material(key, t, env, b->type));
-    struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
-    v.seed = t->seed;
-    PL_TRY(pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n)));
+    t->change.use.version = t->record->birth.typed.versions + 1;
+    PL_TRY(t->fresh.parcel.n ? pl_receive_version(t, env) : generate_version(t, env));
     PL_REQUIRE(t->record->sealed_n + t->sealed.n <= SEALED_MAX, KEY_VERSIONS_FULL);
     return pl_seal_done(t, env);
 }
@@ -218,6 +238,9 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
     if (t->version)
         return typed->threshold ? pl_member_retire(t, env) : PL_OK;
+    PL_REQUIRE(!(t->fresh.generates || t->fresh.parcel.n) ||
+                   (typed->replicated && !typed->threshold),
+               USE_MEMBER);
     PL_TRY(pl_check_shown_version(t, env));
     if (typed->threshold)
         return pl_member_advance(t, env);

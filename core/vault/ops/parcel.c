@@ -2,8 +2,10 @@
 
 void pl_code_parcel(struct coder *k, struct parcel *p)
 {
-    uint8_t version = p->stamp.n ? 2 : 1;
-    pl_code_u8(k, &version);
+    uint8_t first = (p->stamp.n ? 2 : 1) | (p->has_fresh_version ? PARCEL_FRESH : 0);
+    pl_code_u8(k, &first);
+    const unsigned version = first & ~(unsigned)PARCEL_FRESH;
+    p->has_fresh_version = first & PARCEL_FRESH;
     pl_code_need(k, version == 1 || version == 2);
     if (version == 2) {
         pl_code_vec(k, &p->stamp, PL_STAMP_BYTES);

@@ -7,6 +7,9 @@
  *     flag frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version
  *     u32 number, i64 time of creation, 16 seed, vec its material
  *
+ * The first byte has 16 added if a version is fresh (fresh.h), so that a vault which would derive
+ * the next one from the replica secret refuses the key.
+ *
  * A share may be followed by its cards, and a rebuilt one then by notes (vault/rebuild/rebuild.h).
  *
  * HPKE's info names the target, and its associated data is the digest of the policy there.
@@ -23,13 +26,14 @@ enum {
     PARCEL_VERSION_BYTES = 4 + 8 + VERSION_SEED_BYTES + 4, /* besides its material */
     PARCEL_KEM_SHIFT = 56,
     PARCEL_SECRET_BYTES = 32,
+    PARCEL_FRESH = 16,
 };
 
 struct parcel {
     uint8_t id[32], handle[PL_HANDLE_BYTES];
     struct birth birth;
     struct pl_interval created;
-    bool frozen;
+    bool frozen, has_fresh_version;
     struct copies copies;
     struct pl_span uses;
     struct pl_span stamp, secret; /* both empty in version 1 */
@@ -57,6 +61,18 @@ struct parcel_binding {
 };
 void pl_parcel_bind(struct parcel_binding *out, const uint8_t target[static 32],
                     const uint8_t policy_sha256[static 32]);
+
+/* Under a permit: appends one version of the record. */
+PL_CHECKED pl_err pl_parcel_put_version(struct pl_wr *out, const struct pl_env *env,
+                                        const struct record *r, const struct key_version *v);
+/* Appends a parcel for the target that pl_transfer_verify_target() has verified. */
+PL_CHECKED pl_err pl_parcel_seal(struct pl_wr *out, const struct pl_turn *t,
+                                 const struct pl_env *env, const struct parcel_binding *bound,
+                                 struct pl_span plain);
+/* The plaintext is in the arena. PARCEL, IMPORT_EXPIRED. */
+PL_CHECKED pl_err pl_parcel_open(struct pl_span *out, const struct pl_turn *t,
+                                 const struct pl_env *env, const struct parcel_binding *bound,
+                                 struct pl_span parcel);
 
 /* Verifies t->transfer.offer against the key's policy, and sets the target's key and machine. */
 PL_CHECKED pl_err pl_transfer_verify_target(struct pl_turn *t, const struct pl_env *env);

@@ -10,17 +10,15 @@
 /* Seconds from 1970 to the year 10000, beyond which a time cannot be written. */
 #define TIME_MAX_S INT64_C(253402300800)
 
-static pl_err open_parcel(struct pl_span *out, const struct pl_turn *t, const struct pl_env *env,
-                          struct pl_span parcel)
+pl_err pl_parcel_open(struct pl_span *out, const struct pl_turn *t, const struct pl_env *env,
+                      const struct parcel_binding *bound, struct pl_span parcel)
 {
     struct pl_rd in = pl_rd(parcel);
-    struct parcel_binding bound;
     const uint64_t head = pl_rd_be64(&in), kem = head >> PARCEL_KEM_SHIFT;
     PL_REQUIRE(!in.bad && kem <= PL_HPKE_HYBRID, PARCEL);
-    pl_parcel_bind(&bound, env->self->vault_id, pl_policy_sha256(t->policy->policy));
     const struct sealed_import import = {.kem = (enum pl_hpke_kem)kem,
                                          .not_after_s = (int64_t)(head ^ kem << PARCEL_KEM_SHIFT),
-                                         .binding = bound.hpke,
+                                         .binding = bound->hpke,
                                          .sealed = pl_rd_bytes(&in, pl_rd_left(&in))};
     const pl_err e = pl_import_unseal(out, t, env, &import);
     return pl_err_code(e) == PL_E_HPKE_OPEN ? PL_FAIL(PARCEL) : e;
@@ -106,7 +104,9 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
                            PL_API_BIT(create, voucher) | PL_API_BIT(create, ceremony) |
                            PL_API_BIT(create, source);
     PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~takes), USE_MEMBER);
-    PL_TRY(open_parcel(&plain, t, env, m->parcel));
+    struct parcel_binding bound;
+    pl_parcel_bind(&bound, env->self->vault_id, pl_policy_sha256(t->policy->policy));
+    PL_TRY(pl_parcel_open(&plain, t, env, &bound, m->parcel));
     struct coder k = {.r = pl_rd(plain)};
     pl_code_parcel(&k, &p);
     PL_REQUIRE(!k.r.bad && p.birth.type == t->change.birth.type, PARCEL);

@@ -7,7 +7,7 @@
 #include "policy/backup/unlock.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
-#include "vault/ops/parcel.h"
+#include "vault/ops/fresh.h"
 #include "vault/rebuild/rebuild.h"
 
 #include <string.h>
@@ -84,6 +84,8 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
                                  pl_roster_vault(t->roster, t->change.to_vault) &&
                                  pl_application_replicates(t, env->crypto);
     PL_TRY(pl_prepare_holders(t, env));
+    if (t->version)
+        return pl_prepare_version_parcel(t, env);
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(pl_transfer_verify_target(t, env));
     PL_TRY(pl_cards_check_hand_over(t));
@@ -161,8 +163,8 @@ static pl_err put_portable(struct pl_wr *out, const struct pl_env *env, const st
     return e;
 }
 
-static pl_err put_version(struct pl_wr *out, const struct pl_env *env, const struct record *r,
-                          const struct key_version *v)
+pl_err pl_parcel_put_version(struct pl_wr *out, const struct pl_env *env, const struct record *r,
+                             const struct key_version *v)
 {
     const struct version_seal at = {env->crypto, env->keys, r->handle};
     const size_t n = pl_version_secret_bytes(v), room = n + PL_KEY_SECRET_MAX;
@@ -189,7 +191,7 @@ static pl_err put_material(struct pl_wr *out, const struct pl_env *env, const st
     }
     for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n)); pl_version_next(&in, &v);) {
         const size_t mark = pl_arena_mark(env->secrets);
-        PL_TRY(put_version(out, env, r, &v));
+        PL_TRY(pl_parcel_put_version(out, env, r, &v));
         pl_arena_release(env->secrets, mark);
     }
     return PL_OK;
@@ -205,6 +207,7 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
     struct parcel head = {.birth = t->transfer.birth,
                           .created = r->created,
                           .frozen = r->state == PL_STATE_FROZEN,
+                          .has_fresh_version = pl_record_has_fresh_version(r),
                           .copies = {pl_holders_span(&t->transfer.there), r->kept},
                           .uses = pl_wr_span(&t->transfer.uses)};
     pl_wr_be64(&index, r->born);
@@ -220,23 +223,29 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
                                                               : PL_OK;
 }
 
+pl_err pl_parcel_seal(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
+                      const struct parcel_binding *bound, struct pl_span plain)
+{
+    const struct pl_hpke_public *to = &t->transfer.public_key;
+    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_ENTROPY_BYTES);
+    PL_REQUIRE(seed, NO_MEMORY);
+    PL_TRY(pl_random_secret(seed, PL_HPKE_ENTROPY_BYTES, env, "parcel"));
+    pl_wr_be64(out, (uint64_t)to->kem << PARCEL_KEM_SHIFT | (uint64_t)t->transfer.not_after_s);
+    uint8_t *sealed = pl_wr_take(out, plain.n + pl_hpke_overhead(to->kem));
+    PL_REQUIRE(sealed, NO_MEMORY);
+    return pl_hpke_seal(env->crypto, sealed, to, seed, &bound->hpke, plain);
+}
+
 pl_err pl_parcel_send(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
                       struct pl_span plain, struct pl_wr *body)
 {
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
     struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
     struct parcel_binding bound;
-    const struct pl_hpke_public *to = &t->transfer.public_key;
     uint8_t policy_sha256[32];
-    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_ENTROPY_BYTES);
-    PL_REQUIRE(seed, NO_MEMORY);
-    PL_TRY(pl_random_secret(seed, PL_HPKE_ENTROPY_BYTES, env, "parcel"));
     PL_TRY(pl_sha256_one(env->crypto, policy_sha256, pl_wr_span(&t->document)));
-    pl_wr_be64(&parcel, (uint64_t)to->kem << PARCEL_KEM_SHIFT | (uint64_t)t->transfer.not_after_s);
-    uint8_t *sealed = pl_wr_take(&parcel, plain.n + pl_hpke_overhead(to->kem));
-    PL_REQUIRE(sealed, NO_MEMORY);
     pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
-    PL_TRY(pl_hpke_seal(env->crypto, sealed, to, seed, &bound.hpke, plain));
+    PL_TRY(pl_parcel_seal(&parcel, t, env, &bound, plain));
     PL_TRY(pl_voucher_write(&voucher, t, env, pl_wr_span(&parcel)));
     return pl_api_write_transferred(
         body, &(struct pl_api_transferred){.index = p->index,
@@ -251,6 +260,8 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
                           struct pl_wr *body)
 {
     const struct record *r = p->record;
+    if (t->version)
+        return pl_finish_version_parcel(t, env, p, body);
     const size_t room =
         head_bytes(t) + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + t->transfer.uses.n + r->sealed_n;
     uint8_t *plain = pl_arena_take(env->secrets, room);

@@ -17,15 +17,11 @@ pl_err agent_key_import(const struct agent_client *c, const struct agent_key_ord
     spec.prior_versions = order->prior_versions;
     spec.unwrap_pkcs1 = order->unwrap_pkcs1;
     spec.replicas = 0;
-    const char *why_whole =
-        replicate.replicas
-            ? "the agent was started with --replicas"
-            : agent_key_why_whole(&(struct agent_key_order){.custody = AGENT_RESTORED},
-                                  session->hsm);
-    spec.threshold = why_whole ? 1 : 0;
+    spec.threshold = replicate.replicas ? 1 : 0;
+    PL_TRY(agent_key_check_custody(order, session));
     const pl_err e =
         agent_sdk(pl_hsm_key_import(&handle, agent_hsm_for(session, name), &spec, material));
-    agent_key_tell_caveat(handle, &spec, order, why_whole);
+    agent_key_tell_caveat(handle, &spec, order);
     pl_hsm_key_close(handle);
     PL_TRY(e);
     pl_event(PL_LOG_INFO, "key-imported", "key", name, "type", type->word, "uid", pl_num(c->user),

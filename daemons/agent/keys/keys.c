@@ -539,18 +539,20 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
                                               : "no --manage option gives this key to this user");
 }
 
-const char *agent_key_why_whole(const struct agent_key_order *order, const struct pl_hsm *hsm)
+pl_err agent_key_check_custody(const struct agent_key_order *order,
+                               const struct agent_session *session)
 {
-    if (!order->why_whole && order->custody == AGENT_RESTORED && !pl_hsm_prefers_threshold(hsm))
-        return "the default does not cover the keys that an agent imports here";
-    return order->why_whole;
+    if (!order->why_whole || order->custody == AGENT_EXPORTABLE || session->new_key.replicas ||
+        !pl_hsm_prefers_threshold(session->hsm))
+        return PL_OK;
+    pl_event(PL_LOG_WARN, "key-custody", "key", order->name, "text", order->why_whole, NULL);
+    return agent_explain(PL_FAIL(KEY_THRESHOLD), "%s", order->why_whole);
 }
 
 void agent_key_tell_caveat(struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec,
-                           const struct agent_key_order *order, const char *why_whole)
+                           const struct agent_key_order *order)
 {
     struct pl_hsm_result *line PL_CLEANUP(pl_result_cleanup) = NULL;
-    pl_hsm_key_explain_whole(handle, why_whole);
     if (!handle || pl_hsm_key_caveat(handle, spec, &line) != PL_OK || !line)
         return;
     const char *text = pl_hsm_result_bytes(line, NULL);
@@ -571,19 +573,18 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     struct pl_hsm_key *handle = NULL;
     *out = NULL;
     PL_TRY(agent_key_check_manager(c, name));
+    PL_TRY(agent_key_check_custody(order, session));
     pl_hsm_begin_new_key(&made, agent_hsm_for(session, name));
     spec.name = name;
     spec.type = type->word;
     spec.exportable = order->custody == AGENT_EXPORTABLE;
-    const char *why_whole = agent_key_why_whole(order, session->hsm);
-    spec.threshold = why_whole ? 1 : 0;
     spec.prior_versions = order->prior_versions;
     spec.unwrap_pkcs1 = order->unwrap_pkcs1;
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     agent_name_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, agent_hsm_for(session, name), &spec));
     agent_name_unlock(&creating);
-    agent_key_tell_caveat(handle, &spec, order, why_whole);
+    agent_key_tell_caveat(handle, &spec, order);
     pl_hsm_key_close(handle);
     PL_TRY(e);
     pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->word, "uid", pl_num(c->user),

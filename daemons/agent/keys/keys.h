@@ -167,9 +167,10 @@ PL_CHECKED pl_err agent_key_learn(json_t **out, struct agent_key *key,
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
 enum agent_custody {
     AGENT_DEFAULT_CUSTODY, /* a threshold key, if that is the folder's default for the type */
-    AGENT_RESTORED,        /* likewise, but only if pl_hsm_prefers_threshold() */
     AGENT_EXPORTABLE,      /* and therefore whole */
 };
+#define AGENT_WHOLE(reason) \
+    "this key would be whole in each of its vaults, because " reason "; to accept that, start the agent with --replicas"
 enum { AGENT_CAVEAT_SIZE = 256 };
 struct agent_key_order {
     const char *name;
@@ -178,17 +179,18 @@ struct agent_key_order {
     uint32_t prior_versions;
     bool unwrap_pkcs1;      /* as in struct pl_hsm_key_spec */
     int64_t *out_created_s; /* receives pl_hsm_new_key_time(); may be NULL */
-    const char *why_whole;  /* a static reason for which the key must be whole; NULL: none */
+    const char *why_whole;  /* AGENT_WHOLE(), if the key cannot have shares */
     char *out_caveat;       /* AGENT_CAVEAT_SIZE bytes for pl_hsm_key_caveat(); may be NULL */
 };
 PL_CHECKED pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
                                      const struct agent_key_order *order);
-/* Why the agent asks for a whole key for this order; NULL if it leaves that to the default. */
-const char *agent_key_why_whole(const struct agent_key_order *order, const struct pl_hsm *hsm);
-/* Logs a new key's caveat, and gives it to the order. `why_whole` is the reason for which the agent
- * has asked for a whole key, or NULL. `handle` is NULL if the creation has failed. */
+/* KEY_THRESHOLD if the order needs a whole key, and nobody has asked for such keys. */
+PL_CHECKED pl_err agent_key_check_custody(const struct agent_key_order *order,
+                                          const struct agent_session *session);
+/* Logs a new key's caveat, and gives it to the order. `handle` is NULL if the creation has failed.
+ */
 void agent_key_tell_caveat(struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec,
-                           const struct agent_key_order *order, const char *why_whole);
+                           const struct agent_key_order *order);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
 /* A string that tells this key from others that have had its name; NULL without memory. */
@@ -206,8 +208,8 @@ static inline struct pl_span agent_result_span(const struct pl_hsm_result *r)
 
 static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
 
-/* Creates a key with the agent's policy and replicas, as for AGENT_RESTORED; the order's custody
- * decides only whether it is exportable. The caller has checked that the client may. */
+/* Creates a key with the agent's policy and replicas. The caller has checked that the client may.
+ */
 PL_CHECKED pl_err agent_key_import(const struct agent_client *c,
                                    const struct agent_key_order *order,
                                    const struct pl_import_key *material);

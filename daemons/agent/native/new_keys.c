@@ -24,8 +24,8 @@ static struct agent_key_order order_of(const struct pl_agent_key *wanted, const 
         name, type,
         .custody =
             wanted->flags & PL_AGENT_KEY_EXPORTABLE ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY,
-        .why_whole = pl_type_has(type, PL_OP_WRAP)
-                         ? "PKCS#11 encrypts in ways that a threshold key cannot"
+        .why_whole = type == pl_type_row(PL_KEY_AES256_GCM)
+                         ? AGENT_WHOLE("PKCS#11 encrypts in ways that a threshold key cannot")
                          : NULL,
         .unwrap_pkcs1 =
             decrypts && type->family == PL_FAMILY_RSA && pl_agent_key_lists(wanted, RSA_PKCS)};

@@ -204,7 +204,7 @@ static pl_err import(const struct restore *r, const char *name, uint32_t version
     struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
     PL_TRY(read_material(&material, r, version));
     const struct agent_key_order order = {
-        name, r->backup.type, AGENT_RESTORED,
+        name, r->backup.type, AGENT_DEFAULT_CUSTODY,
         .prior_versions = version == r->backup.versions ? older_versions(r) : 0,
         .out_caveat = version == r->backup.versions ? r->x->caveat : NULL};
     return agent_key_import(r->x->client, &order, material);
@@ -254,7 +254,7 @@ static pl_err keep_hmac_key(json_t *names, const struct restore *r, uint32_t ver
         return PL_OK;
     PL_TRY(read_hmac_material(&material, r, version));
     const struct agent_key_order order = {name, pl_type_row(PL_KEY_HMAC_SHA256),
-                                          .custody = AGENT_RESTORED};
+                                          .custody = AGENT_DEFAULT_CUSTODY};
     const pl_err e = agent_key_import(r->x->client, &order, material);
     return pl_err_code(e) == PL_E_NAME_TAKEN ? finish_import(name) : e;
 }
@@ -285,7 +285,9 @@ static pl_err take_existing(struct restore *r)
 /* A threshold key's blobs are larger, and those of all older versions must fit in one record. */
 static const char *why_whole(const struct restore *r)
 {
-    return r->backup.cipher && older_versions(r) > 100 ? "it had more than 100 versions" : NULL;
+    return r->backup.cipher && older_versions(r) > 100
+               ? AGENT_WHOLE("it had more than 100 versions")
+               : NULL;
 }
 
 static pl_err create_key(struct restore *r)
@@ -294,7 +296,7 @@ static pl_err create_key(struct restore *r)
     const char *name = x->request.name;
     const struct agent_key_order order = {name,
                                           r->backup.type,
-                                          AGENT_RESTORED,
+                                          AGENT_DEFAULT_CUSTODY,
                                           .prior_versions = older_versions(r),
                                           .why_whole = why_whole(r),
                                           .out_caveat = r->x->caveat};

@@ -155,7 +155,7 @@ def profile_names():
     """A replaced witness changes the configuration, which a repair writes into the vault profiles."""
     home = ('--dir', 'witnessed')
     try:
-        pleiad('dev', 'up', '--sole-owner', '--witnesses', *home)
+        pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--witnesses', *home)
         pleiad('key', 'create', '--type', 'ed25519', '--name', 'named', '--replicas', '4', *home)
         before = json.loads(pleiad('policy', 'render', '--key', 'named', '--json',
                                    *home))[0]['policy']['vault_profiles']
@@ -193,7 +193,8 @@ def another_caller():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '5', '--tee',
+           'sgx,sgx,sgx,sgx,snp')
     if can_kill('an interrupted split and reshare', ok):
         interrupted_split()
         reshares()

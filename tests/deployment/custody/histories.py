@@ -140,7 +140,7 @@ def settle(key):
 def test():
     if not can_kill('a random history', ok):
         return
-    pleiad('dev', 'up', '--sole-owner', '-n', '5')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '5')
     data, secret = keys = Typed(), Secret()
     for _ in range(STEPS):
         key = dice.choice([data, data, secret])

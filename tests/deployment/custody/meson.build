@@ -45,3 +45,7 @@ test('custody_rules', executable('test_custody_rules',
   kwargs: rows_args), suite: 'unit', protocol: 'tap', timeout: 120)
 test('custody_killed_reshare', simulated, args: files('killed_reshare.py'), env: reference_env,
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+foreach name : ['sole_owner', 'team', 'restore']
+  test('custody_fresh_' + name, simulated, args: [files('fresh.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach

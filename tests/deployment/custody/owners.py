@@ -185,7 +185,7 @@ def lost_vault():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '-n', '4')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '4')
     for case in fixed_builds, attestations, several_owners, certificates, quorum_of_two, lost_vault:
         case()
 

@@ -137,7 +137,7 @@ def many_replacements():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--replicas', '3')
+    pleiad('dev', 'up', '--sole-owner', '--threshold', '1', '--replicas', '3')
     lost_vault()
     missed_changes()
     left_to_a_person()

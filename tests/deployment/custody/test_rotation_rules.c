@@ -38,7 +38,7 @@ TEST(a_derived_version_needs_a_quorum_and_is_due_once_k_members_have_it)
     ROW(members(), AT(C | D, turn.view.copy[i] = NULL), FAILS(derive(&out, &turn), THRESHOLD_FEW));
     ROW(members(), AT(C | D, member[i].state = PL_COPY_FROZEN),
         FAILS(derive(&out, &turn), THRESHOLD_FEW));
-    ROW(members(), AT(A | B, member[i].version = pl_threshold_last_version(turn.view.m.type)),
+    ROW(members(), AT(A | B, member[i].version = PL_LIMIT_THRESHOLD_VERSIONS),
         FAILS(derive(&out, &turn), THRESHOLD_VERSIONS));
     ROW(members(), member[0].version++,
         FAILS(advance(&turn, 3, 3), REPLICA_LAGS) && !member[3].versions_due);

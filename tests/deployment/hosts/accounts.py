@@ -80,7 +80,7 @@ def test():
     if not all(map(os.path.exists, ('/usr/bin/sudo', '/usr/bin/tcsh'))):
         hosts.skip_all('sudo and tcsh are not both installed')
     make_site(FOUR)
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     for part in use_ipv6, accounts, settings:
         part()
 

@@ -87,7 +87,7 @@ def existing_vaults():
     ok('a vault that was only stopped is started, and not replaced', done.returncode == 0 and all_serve() and
        status()[1]['vault_id'] == vault and identity('host2') == before[1][1], said(done))
 
-    pleiad('team', 'init', 'zoe', '--dir', 'zoe', '--no-passphrase')
+    pleiad('team', 'init', 'zoe', '--threshold', '1', '--dir', 'zoe', '--no-passphrase')
     for state in 'running', 'stopped':
         if state == 'stopped':
             on(['host2'], 'systemctl stop pleiad-vaultd')
@@ -121,7 +121,7 @@ def test():
     make_site([*FOUR, 'spare'])
     write('archive', 'another installation')
     on(['host4'], 'power-off TERM; apt-get && power-on')
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     for part in bad_names, bad_logins, interruptions, existing_vaults, disagreements:
         part()
 

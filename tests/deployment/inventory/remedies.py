@@ -25,7 +25,7 @@ FROZEN = {'frozen-signer': KEYS['signer'], 'frozen-replicas': KEYS['replicas']}
 
 class SoleOwner(Reference):
     def set_up(self):
-        self.does('ann', 'dev', 'up', '--sole-owner', '-n', '4')
+        self.does('ann', 'dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '4')
 
 
 def make_items(deployment):

@@ -135,7 +135,7 @@ def damaged(team):
        'tracked-0' in status['unreadable'] and status['may_fail'] == 0
        and verdicts(status) == {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended', 'tracked-0': 'unknown'}, status)
     os.remove(file)
-    team.does('stranger', 'dev', 'up', '--sole-owner', '--vaults', '1')
+    team.does('stranger', 'dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     team.does('stranger', 'key', 'create', '--type', 'ed25519', '--name', 'theirs')
     team.does('stranger', 'dev', 'down')
     file = write(HOME + '/keys/theirs.key', read('stranger/keys/theirs.key'))

@@ -165,7 +165,7 @@ def pkcs11():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     for kind in TYPES:
         agreement(kind)
     approvals()

@@ -220,7 +220,7 @@ def library_forms():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     key_sets()
     secp256k1()
     key_files()

@@ -28,7 +28,7 @@ def last_version():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     vaults = json.loads(pleiad('dev', 'status', '--json'))['vaults']
     first = vaults[0]
     pleiad('key', 'create', '--type', 'rsa2048', '--name', 'rsa', '--replicas', '2')

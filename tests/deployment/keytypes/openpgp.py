@@ -168,7 +168,7 @@ def rpm():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     os.mkdir('gnupg', 0o700)
     write('large', os.urandom(3 << 20))
     write('text', TEXT)

@@ -47,7 +47,7 @@ def unb64u(text):
 
 def channel(openssl):
     sign = ('sign', '--json', '--key', 'rsa')
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2', env=OLD)
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2', env=OLD)
     pleiad('key', 'create', '--type', 'rsa2048', '--name', 'rsa')
     ok('a new client falls back at an old vault', status() == (False, False, False) and pleiad(*sign))
     refused('which has no ML-DSA', 'NO_POST_QUANTUM', 'key', 'create', '--type', KIND, '--name', 'no')

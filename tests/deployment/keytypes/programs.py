@@ -236,7 +236,7 @@ def secure_boot(kind):
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     write('message', MESSAGE)
     agent = Agent('run')
     os.environ.update(PLEIAD_AGENT=agent.env['PLEIAD_AGENT'], SSH_AUTH_SOCK=agent.env['SSH_AUTH_SOCK'],

@@ -66,7 +66,7 @@ class Application:
 
 
 def found(*options):
-    pleiad('team', 'init', '--no-passphrase', 'ann')
+    pleiad('team', 'init', '--no-passphrase', 'ann', '--threshold', '1')
     pleiad('dev', 'up', *options)
     return Desk('.pleiad')
 

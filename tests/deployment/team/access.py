@@ -97,7 +97,7 @@ def eve_signs():
 
 
 def sole_owner():
-    pleiad('dev', 'up', '--sole-owner', '-n', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '2')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'own', '--replicas', '2')
     run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', 'eve')
     before = policy_of('own')

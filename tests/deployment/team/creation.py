@@ -71,7 +71,7 @@ def online(team, name, kind, file, *options):
 
 
 def seal(team, name, kind, file, *options):
-    team.does('ann', 'import', 'prepare', '--name', name, '--type', kind, '--out', name + '.offer')
+    team.does('ann', 'import', 'prepare', '--name', name, '--type', kind, '--threshold', '1', '--out', name + '.offer')
     return team.at('ann', 'import', 'seal', '--offer', name + '.offer', '--out', name + '.sealed', file, *options)
 
 
@@ -243,13 +243,13 @@ def options():
     save('blob', os.fsencode(team.does('ann', 'wrap', '--key', 'kek', input='text')))
     write('own.json', team.does('ann', 'policy', 'new', 'signing', '--client=ann'))
     profile = write('app.profile', json.dumps(next(iter(json.loads(read(policy('signing')))['profiles'].values()))))
-    new = {'key create --type ed25519', f'key import --type ed25519 {key}', 'import prepare --type ed25519',
-           'key split --generate 32'}
+    new = {'key create --type ed25519', f'key import --type ed25519 {key}',
+           'import prepare --type ed25519 --threshold 1', 'key split --generate 32'}
     blob = 'key create --type wrapped_blob --kek kek blob'
     cases = [(command, option) for command in sorted(new) for option in ('--owner bob', '--auto-migrate')] + [
         ('key create --type ed25519 --policy own.json', '--owner bob'),
         ('key create --type ed25519', '--fault-check'), ('key create --type hmac_sha256', '--fault-check'),
-        ('import prepare --type x25519', '--fault-check'),
+        ('import prepare --type x25519 --threshold 1', '--fault-check'),
         (f'key import --type ed25519 {key}', '--passphrase-file ' + write('pass', 'sesame')),
         (blob, '-n 3'), (blob, '--diversity vendor:2'), (blob, '--vault ffff'),
         ('key split --generate 32 --application absent', '--anew'),
@@ -288,9 +288,10 @@ def reasons():
             (f'create --type ed25519 --vault {vault}', 'a whole key was requested with --vault'),
             ('create --type p256 --exportable', 'it is exportable'),
             ('create --type p256 --fault-check', 'only a whole P-256 key can check'),
-            ('create --type x25519', 'its type makes threshold keys only with --threshold'),
+            ('create --type x25519', None),
+            ('create --type rsa2048', 'its type makes threshold keys only with --threshold'),
             ('create --type p384', 'its type has no threshold form'),
-            (f'import --type aes256_gcm {secret}', 'an imported AES key cannot be split'),
+            (f'import --type aes256_gcm --threshold 1 {secret}', 'an imported AES key cannot be split'),
             (f'import --type p256 {save("p256.pub", public(key))}', 'it is only a public key'),
             (f'import --type ed25519 {save("ed.pub", public(MAKERS["ed25519"]()))}', 'it is only a public key')):
         done = team.at('ann', 'key', *command.split(), '--name', team.new_name('key'))
@@ -300,14 +301,13 @@ def reasons():
     for kind in types(team, 'import', 'prepare'):
         reason = ('an offline import cannot split it' if kind in splittable else
                   'an imported AES key cannot be split' if kind == 'aes256_gcm' else 'its type has no threshold form')
-        done = team.at('ann', 'import', 'prepare', '--name', kind, '--type', kind, '--out', kind)
+        done = team.at('ann', 'import', 'prepare', '--name', kind, '--type', kind, '--threshold', '1', '--out', kind)
         if 'NO_POST_QUANTUM' in done.stderr:
             skip(kind, 'OpenSSL is older than 3.5')
             continue
         shown = team.does('ann', 'import', 'seal', '--dry-run', '--offer', kind)
         ok(f'prepare and show say why an offline {kind} key will be whole',
-           f'will be whole in each of its vaults, because {reason}' in done.stderr and reason in shown and
-           ('--threshold 2' in done.stderr) == (kind in splittable), said(done))
+           f'will be whole in each of its vaults, because {reason}' in done.stderr and reason in shown, said(done))
     sealed = seal(team, 'root', 'p256', secret)
     loaded = team.at('ann', 'import', 'load', 'root.sealed')
     ok('so do seal and load', re.search('whole because +an offline import', sealed.stdout) and

@@ -13,19 +13,30 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from harness.native_socket import creation
-from harness.reference import APP, HOME, Reference, b64, constellation, end, ok, play, policy, read, run, said, write
+from harness.reference import APP, HOME, Reference, b64, constellation, end, ok, play, policy, read, refused
+from harness.reference import ANCHOR, PLEIAD, run, said, write
 
 from harness import kms_client as kms
 
 TEXT = b64(b'text')
 WHOLE = 'this key is whole in each of its 3 vaults, because '
 RESTORED_VERSIONS_MAX = 100
+SHARED = 'ed25519', 'x25519', 'aes256_gcm'
 ED25519, AES = 1, 4  # of agent_protocol.h
 
 
 class SoleOwner(Reference):
     def set_up(self, *options):
         self.does('ann', 'dev', 'up', '--sole-owner', *options)
+
+    def folder(self, who):
+        return HOME
+
+
+class TeamOfOne(Reference):
+    def set_up(self, *options):
+        self.does('ann', 'team', 'init', 'ann', '--no-passphrase')
+        self.does('ann', 'dev', 'up', *options)
 
 
 def size(name, folder=HOME):
@@ -89,16 +100,20 @@ def later_approvals(team):
     ok('the warning precedes the confirmation', 'can spend it 2 times' in done.stderr, said(done))
 
 
-def restored(agent, folder):
+def restored(plain, whole, folder):
     key, nonce = os.urandom(32), os.urandom(12)
     old = 'vault:v1:' + b64(nonce + AESGCM(key).encrypt(nonce, b'text', None))
-    for versions, wanted in (RESTORED_VERSIONS_MAX, (2, 4)), (RESTORED_VERSIONS_MAX + 1, (1, 3)):
-        name = f'moved-{versions}'
+    for versions, agent, wanted in ((RESTORED_VERSIONS_MAX + 1, plain, None), (RESTORED_VERSIONS_MAX + 1, whole, (1, 3)),
+                                    (RESTORED_VERSIONS_MAX, plain, (2, 4))):
+        name = f'moved-{versions}-{bool(wanted)}'
         export = {'type': 'aes256-gcm96', 'keys': {v + 1: b64(key) for v in range(versions)}}
         got = agent.http('PUT', '/v1/transit/restore/' + name, json.dumps({'export': export, 'ciphertext': old}))
+        if not wanted:
+            ok('one with more versions would be whole, and is refused', got[0] == 400 and '--replicas' in str(got), got)
+            continue
         ok(f'a key from Vault with {versions} versions is {wanted}, and decrypts', got[0] == 200 and
            size(name, folder) == wanted and
-           (WHOLE + 'it had more than 100' in str(got[1]['warnings'])) == (wanted[0] == 1) and
+           (WHOLE in str(got[1]['warnings'])) == (wanted[0] == 1) and
            agent.put('decrypt/' + name, ciphertext=old)[1].get('plaintext') == TEXT, got)
     private = Ed25519PrivateKey.from_private_bytes(key)
     pair = b64(key + private.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
@@ -140,11 +155,13 @@ def agents():
            got)
     for name, kind in ('token-signer', ED25519), ('token-cipher', AES):
         agent.native(*creation(name, bytes([kind])))
-    ok('PKCS#11 makes a threshold signing key, and a whole AES key that the log names',
-       (size('token-signer', folder), size('token-cipher', folder)) == ((2, 4), (1, 3)) and
-       [event['key'] for event in agent.events('key-custody')] == ['index', 'loose', 'token-cipher'] and
+    ok('PKCS#11 makes a threshold signing key, and no whole AES key', size('token-signer', folder) == (2, 4) and
+       not os.path.exists(folder + '/keys/token-cipher.key') and
        'because PKCS#11 encrypts' in agent.events('key-custody')[-1]['text'], read(agent.log))
-    restored(agent, folder)
+    whole = team.agent('agent1', '--replicas', '3')
+    whole.native(*creation('token-cipher', bytes([AES])))
+    ok('unless the agent was told to make replicas', size('token-cipher', folder) == (1, 3), read(whole.log))
+    restored(agent, whole, folder)
 
     constellation.stop(next(iter(constellation.vaults())))
     transit_uses(agent, team.agent('agent2'))
@@ -159,9 +176,15 @@ def agents():
 
 def two_vaults():
     team = Reference('--vaults', '2')
-    for kind in 'ed25519', 'aes256_gcm':
-        creates(f'an {kind} key has replicas', team, f'{kind} {kind}', (1, 2), 'threshold keys need three vaults')
-    creates('unless a threshold is given', team, 'pair ed25519 --threshold 2', (2, 2), 'needs all 2 of its members;')
+    for kind in SHARED:
+        refused(f'an {kind} key is refused', team.at('ann', 'key', 'create', '--name', kind, '--type', kind),
+                'threshold keys need three vaults', '--threshold 1')
+        creates('unless it is to be whole', team, f'{kind} {kind} --threshold 1', (1, 2), 'whole key was requested')
+    put = 'agent1', 'kv', 'put', 'secret/db'
+    refused('so is a KV key', team.at(*put, input='{}'), 'threshold keys need three vaults', 'team set --threshold 1')
+    team.does('ann', 'team', 'set', '--threshold', '1', *team.quorum())
+    ok('unless the team has chosen whole keys', team.at(*put, input='{}').returncode == 0)
+    creates('two members need a threshold', team, 'pair ed25519 --threshold 2', (2, 2), 'needs all 2 of its members;')
 
 
 def seven_vaults():
@@ -183,14 +206,65 @@ def seven_vaults():
     ok('whose vendors are unknown', '2 are in vaults that do not answer' in drilled, drilled)
 
 
+def every_way(owner):
+    """Each way of making a key gives any owner the same custody."""
+    for kind in SHARED:
+        creates(f'an {kind} key is 2 of 4', owner, f'{kind} {kind}', (2, 4))
+    for kind in 'p256', 'hmac_sha256', 'bip32_seed':
+        creates(f'a {kind} key has three replicas, and says so', owner, f'{kind} {kind}', (1, 3), WHOLE)
+    write('own.json', owner.does('ann', 'policy', 'new', 'signing', '--client', 'job=' + write(
+        'job.pub', run('openssl', 'pkey', '-pubout', input=run('openssl', 'genpkey', '-algorithm', 'ed25519').stdout)
+        .stdout), *(('--client=ann',) if isinstance(owner, TeamOfOne) else ())))
+    creates('so does one with a policy of its own', owner, 'ruled p256 --policy own.json', (1, 3), WHOLE)
+    owner.does('ann', 'derive', '--key', 'bip32_seed', '--path', "m/0'", '--name', 'child')
+    ok('and a derived one', size('child') == (1, 3))
+    write('material', '1' * 32, 0o600)
+    for kind in SHARED:
+        for way in ('key', 'import', '--format', 'raw', 'material'), ('import', 'prepare'):
+            name = f'{way[1]}-{kind}'
+            command = 'ann', *way, '--type', kind, '--name', name
+            done = owner.at(*command)
+            if way[0] == 'key' and kind != 'aes256_gcm':
+                ok(f'an imported {kind} key is 2 of 4', done.returncode == 0 and size(name) == (2, 4), said(done))
+                continue
+            refused(f'{way[1]} of an {kind} key is refused', done, 'would be whole', '--threshold 1')
+            made = owner.does(*command, '--threshold', '1')
+            if way[0] == 'import':
+                owner.does('ann', 'import', 'load', input=owner.does(
+                    'ann', 'import', 'seal', '--offer', write('offer', made), '--format', 'raw', 'material'))
+            ok('unless it is to be whole', size(name) == (1, 3))
+
+
+def team_of_one():
+    every_way(TeamOfOne())
+
+
+def grants():
+    owner = SoleOwner()
+    every_way(owner)
+    owner.does('ann', 'identity', 'anchor', '--out', 'anchor.json')
+    os.replace('anchor.json', ANCHOR)
+    write('app.profile', owner.does('ann', 'sim', 'measure', '--as', APP, '--measured', ANCHOR, '--', PLEIAD))
+    write('app.json', owner.does('ann', 'policy', 'new', 'signing', '--app', 'app.profile'))
+    for kind in 'ed25519', 'p256':
+        owner.does('ann', 'grant', 'issue', '--type', kind, '--policy', 'app.json', '--out', kind + '.grant')
+    creates("an application's key is 2 of 4", owner, 'granted ed25519 --grant ed25519.grant', (2, 4), who=APP)
+    refused('one that would have a single copy is refused',
+            owner.at(APP, 'key', 'create', '--name', 'single', '--type', 'p256', '--grant', 'p256.grant'),
+            'only one copy', '--replicas 1')
+    creates('unless that is asked for', owner, 'single p256 --grant p256.grant --replicas 1', (1, 1), 'whole in its vault',
+            who=APP)
+
+
 def sole_owner():
     owner = SoleOwner('--vaults', '3', '--tee', 'sgx,snp,sgx')
-    creates('a key is whole, without a warning', owner, 'plain ed25519', (1, 1))
     creates('three vaults are all needed to wrap', owner, 'data aes256_gcm --threshold 2', (2, 3),
             'needs all 3 of its members to encrypt')
     text = creates('a key that is 3 of 3', owner, 'all ed25519 --threshold 3', (3, 3), 'needs all 3')
     ok("is out of one vendor's reach", 'vendors: amd has 1 member, intel has 2\n' in text, text)
-    ok('the list keeps its columns', owner.does('ann', 'key', 'list').splitlines()[0].endswith('MARGIN'))
+    owner.does('ann', 'dev', 'up', '--replicas', '1', '--threshold', '1')
+    creates('an owner who has chosen single whole keys gets them without a warning', owner, 'plain ed25519', (1, 1))
+    ok('and the list has no column for custody', owner.does('ann', 'key', 'list').splitlines()[0].endswith('MARGIN'))
 
 
 play(globals()[sys.argv[1]], end)

@@ -49,7 +49,7 @@ def listed(desk):
 
 def set_up():
     with event('founding'):
-        types('ann', 'team', 'init', 'ann', '--no-passphrase')
+        types('ann', 'team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
         types('ann', 'dev', 'up', '--witnesses')
         types('ann', 'team', 'invite', '--out', 'invitation.json')
     agent = Agent('ann')

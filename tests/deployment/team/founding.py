@@ -7,7 +7,7 @@ from harness.reference import HOME, Host, Reference, end, ok, play, read, said, 
 from harness.vault_host import program, start_machine
 from harness.agents import must
 
-INIT = 'team', 'init', 'ann', '--no-passphrase'
+INIT = 'team', 'init', 'ann', '--threshold', '1', '--no-passphrase'
 BEN, CY = '--admin=ben=ben.pem.pub', '--admin=cy=cy.pem.pub'
 WITNESSES = "as each other's witnesses with f 0; w 2"
 

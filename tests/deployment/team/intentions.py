@@ -389,7 +389,8 @@ def constellation():
 def founding():
     """Only the request of this second team is made."""
     hosts = [f'127.0.0.1:{free_port()}' for _ in range(4)]
-    team.does('founder', 'team', 'init', 'ann', '--no-passphrase', '--hosts', ','.join(hosts), '--invite=founding.json',
+    team.does('founder', 'team', 'init', 'ann', '--threshold', '1', '--no-passphrase', '--hosts', ','.join(hosts),
+              '--invite=founding.json',
               *(f'--admin={who}={team.folder(who)}/identity.pem.pub' for who in ('ben', 'cy')))
     shutil.copytree(HOME + '/authority', 'founder/authority')
     for number, endpoint in enumerate(hosts, 21):

@@ -37,7 +37,7 @@ foreach name : ['certificates', 'offline_import', 'what_if']
 endforeach
 test('team_founding', simulated, args: files('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 300)
-foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner']
+foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner', 'team_of_one', 'grants']
   test('defaults_' + name, simulated, args: [files('defaults.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach

@@ -30,7 +30,8 @@ def test():
     team = Reference()
 
     def prepare(who, name, kind='ed25519'):
-        return team.at(who, 'import', 'prepare', '--type', kind, '--name', name, '--out', name + '.offer')
+        return team.at(who, 'import', 'prepare', '--type', kind, '--name', name, '--threshold', '1',
+                       '--out', name + '.offer')
 
     def seal(name, *source, rosters='rosters.json', anchor=ANCHOR):
         return team.at('no-folder', 'import', 'seal', '--offer', name + '.offer', '--anchor', anchor, *TRUST,

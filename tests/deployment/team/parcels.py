@@ -24,7 +24,7 @@ def start_vaults():
 
 
 def test():
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     start_vaults()
     pleiad('team', 'invite', '--out', 'invitation.json')
     pleiad('team', 'add', '--role', 'creator', join('dev'))

@@ -36,7 +36,7 @@ def check_agent(team):
 
 
 def check_sole_owner():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1', '--dir', 'alone')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1', '--dir', 'alone')
     try:
         for name in OWNER_FILES:
             check_file('sole-owner', name, 'alone')

@@ -19,7 +19,7 @@ m = lambda name: json.load(open(name))['members']
 print(json.dumps({'typ': 'pleiad-threshold-attestation-1', 'members': $2}))" > forged && refused "$1" forged
 }
 
-ok "four vaults start" run 0 pleiad dev up --sole-owner --tee sgx,snp,sgx,snp
+ok "four vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --tee sgx,snp,sgx,snp
 pleiad identity anchor --out anchor.json
 ok "a key is generated" run 0 pleiad key create --type ed25519 --name release --threshold 2 -n 3
 pleiad key public --key release > release.pub

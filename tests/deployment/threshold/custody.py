@@ -169,9 +169,9 @@ def many():
 
 def test():
     if '--long' in sys.argv:
-        pleiad('dev', 'up', '--sole-owner', '--witnesses', '--tee', 'sgx,snp')
+        pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--witnesses', '--tee', 'sgx,snp')
         return many()
-    pleiad('dev', 'up', '--sole-owner', '-n', '6', '--tee', 'sgx,snp')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '6', '--tee', 'sgx,snp')
     for part in creation, outages, changes, states, outdated, absence, losses:
         part()
 

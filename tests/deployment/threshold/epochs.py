@@ -95,9 +95,6 @@ def other_keys(team):
     rotate(team, 'old')
     rotate(team, 'old')
     ok('nothing is derived from an imported key', versions(team, 'old') == {1: False, 2: False, 3: True})
-    team.does('ann', 'key', 'create', '--type', 'p256', '--name', 'whole')
-    done = rotate(team, 'whole', '--fresh')
-    ok('replicas refuse --fresh', done.returncode and len(versions(team, 'whole')) == 1, said(done))
     done = team.at('ben', 'key', 'reshare', '--key', 'orders', '--diversity', 'vendor:1')
     ok('one administrator cannot lower the rule on vendors',
        done.returncode and 'waits until 1 colleague' in done.stderr, said(done))
@@ -159,13 +156,15 @@ def retire_again(team):
 
 def last_version(team):
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'busy')
-    for version in range(2, 257):
-        team.does('ann', 'key', 'rotate', '--key', 'busy')
-        if version in (191, 192):
-            ok('status warns from version 192 of 256 on', ('no more than 256' in status(team)) == (version == 192))
-    blob = team.does('ann', 'wrap', '--key', 'busy', write('plain', 'text'))
-    ok('the last version works', team.does('ann', 'unwrap', '--key', 'busy', input=blob) == 'text')
-    ok('and has no successor', 'THRESHOLD_VERSIONS' in team.at('ann', 'key', 'rotate', '--key', 'busy').stderr)
+    first = team.does('ann', 'wrap', '--key', 'busy', write('plain', 'text'))
+    for version in range(2, 1025):
+        team.does('ann', 'key', 'rotate', '--key', 'busy', *(['--fresh'] if version == 300 else []))
+        if version in (767, 768):
+            ok('status warns from version 768 of 1,024 on', ('no more than 1024' in status(team)) == (version == 768))
+    last = team.does('ann', 'wrap', '--key', 'busy', 'plain')
+    ok('the first and the last version work',
+       [team.does('ann', 'unwrap', '--key', 'busy', input=blob) for blob in (first, last)] == ['text'] * 2)
+    ok('the last has no successor', 'THRESHOLD_VERSIONS' in team.at('ann', 'key', 'rotate', '--key', 'busy').stderr)
 
 
 def test():

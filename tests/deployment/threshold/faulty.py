@@ -203,7 +203,8 @@ def rsa_parts(faulty):
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--program', '4=' + os.environ['LYING'], env=listen())
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--program',
+           '4=' + os.environ['LYING'], env=listen())
     pleiad('identity', 'anchor', '--profile', '.pleiad/vaults.profile', '--profile', '.pleiad/vault-4.profile',
            '--out', 'anchor.json')
     for name, kind in ('signer', 'ed25519'), ('cipher', 'aes256_gcm'):

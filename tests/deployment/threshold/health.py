@@ -116,7 +116,7 @@ def outages(signer, cipher):
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '-n', '4')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '4')
     keys = both('well')
     healthy(*keys)
     counted()

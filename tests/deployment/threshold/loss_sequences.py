@@ -63,7 +63,7 @@ def survivors_differ():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '-n', '6')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '6')
     survivors_differ()
     if can_kill('a reshare that ends after one vote', ok):
         voter_is_down()

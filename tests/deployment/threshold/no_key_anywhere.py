@@ -145,7 +145,8 @@ def expect_whole(where, hits):
 
 
 def start_constellation():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '4', *(f'--program={i}={LYING}' for i in range(1, 5)))
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4',
+           *(f'--program={i}={LYING}' for i in range(1, 5)))
     profile = json.loads(read('.pleiad/vaults.profile'))
     profile['measurements'] = json.loads(pleiad('sim', 'measure', '--as', 'vault', '--', LYING))['measurements']
     write('.pleiad/vaults.profile', json.dumps(profile))

@@ -167,7 +167,7 @@ def approved_repair():
     """With witnesses, a replacement changes the configuration that the key's vault profiles name."""
     pleiad('dev', 'down')
     os.rename('.pleiad', 'earlier')
-    pleiad('dev', 'up', '--sole-owner', '--witnesses')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--witnesses')
     key, owner = Key('kept', 'ed25519', '--policy', 'signing.json'), ['--as', 'owner', '--identity', 'owner.pem']
     replace(key.members()[0])
     done = [key.call('repair') for _ in range(2)][1]
@@ -186,7 +186,7 @@ def approved_repair():
 def test():
     for name in 'ann', 'ci', 'owner':
         person(name)
-    pleiad('dev', 'up', '--sole-owner', '-n', '5')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '5')
     approved_reshare(approved_signature())
     approved_unwrap()
     changed_policy()

@@ -27,7 +27,7 @@ def offline_import(team):
     shutil.copytree('.pleiad/authority', 'sol/authority')
     shutil.copy('.pleiad/vaults', 'sol')
     shutil.copy('.pleiad/vaults.profile', 'sol')
-    prepare = 'sol', 'import', 'prepare', '--type', 'ed25519', '--name', 'imported'
+    prepare = 'sol', 'import', 'prepare', '--type', 'ed25519', '--name', 'imported', '--threshold', '1'
     does(*prepare, '--out', 'plain.offer')
     refused('an offline import needs a policy that accepts the team', seal('plain.offer'), 'UNLOCK_POLICY')
     ok('nothing is sealed without one', not os.path.exists('parcel'))
@@ -39,7 +39,7 @@ def offline_import(team):
 
 
 def test():
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     pleiad('dev', 'up')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'model')
     model = policy_of('model')

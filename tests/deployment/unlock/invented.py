@@ -65,7 +65,7 @@ def foreign_log():
 
 
 def test():
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     pleiad('dev', 'up', '--vaults', '1')
     team = operator_of(1)
     gets_nowhere("an invented root does not become a team's vault", 'of-team', team)

@@ -69,7 +69,7 @@ def narrow_profile(four):
 
 
 def set_up():
-    operator = c.json("constellation", "init", "--replicas", "2")["operator"]
+    operator = c.json("constellation", "init", "--replicas", "2", "--threshold", "1")["operator"]
     done = c.run(*ADOPT)
     ok("a folder without vaults is not adopted", done.returncode == 2 and b"cannot be" in done.stderr, done.stderr)
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
@@ -129,7 +129,7 @@ def adopt(four):
 
 def maintain(members):
     os.remove(c.path("home", "operator.pem"))
-    operator = c.json("constellation", "init")["operator"]
+    operator = c.json("constellation", "init", "--replicas", "1", "--threshold", "1")["operator"]
     c.must("team", "invite", "--out", "invitation.json")
     c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
     holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]

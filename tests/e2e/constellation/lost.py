@@ -44,7 +44,7 @@ def restart(*hosts):
 
 
 def found(*options):
-    c.must("team", "init", "ann", "--no-passphrase")
+    c.must("team", "init", "ann", "--threshold", "1", "--no-passphrase")
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     four = [new_host(operator) for _ in range(4)]
@@ -127,7 +127,7 @@ def dev_lose(*lost):
 
 
 def dev(*options):
-    c.must("team", "init", "ann", "--no-passphrase")
+    c.must("team", "init", "ann", "--threshold", "1", "--no-passphrase")
     c.must("dev", "up", *options)
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
     recover = application()
@@ -153,7 +153,7 @@ def dev(*options):
 
 def spares():
     """`dev lose` leaves a spare vault, which can be lost in turn."""
-    c.must("team", "init", "ann", "--no-passphrase")
+    c.must("team", "init", "ann", "--threshold", "1", "--no-passphrase")
     c.must("dev", "up")
     for lost, replaced in (("2", "5"), ("2",)), (("1", "3"), ("1", "3")):
         for number in lost:

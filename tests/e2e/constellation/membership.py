@@ -105,7 +105,7 @@ def settings(four):
     ok("and then can", done.returncode == 0, done.stderr)
     refused("more replicas than vaults", "exceeds", "set", "--replicas", "5")
     c.must("constellation", "set", "--replicas", "2")
-    c.must("key", "create", "--type", "ed25519", "--name", "pair")
+    c.must("key", "create", "--type", "ed25519", "--name", "pair", "--replicas", "1")
     ok("set gives new keys replicas", len(json.loads(c.read("home/keys/pair.key"))["vaults"]) == 2)
     c.must("key", "delete", "--key", "pair")
     os.remove(c.path("home", "keys", "pair.key"))
@@ -250,7 +250,7 @@ def ratings():
 def minimum(team):
     """The simulator gives an SEV-SNP machine lower versions when it is rated out of date."""
     if team:
-        c.must("team", "init", "ann", "--no-passphrase")
+        c.must("team", "init", "ann", "--threshold", "1", "--no-passphrase")
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     two, old = [new_host(operator, "snp"), new_host(operator)], new_host(operator, "snp", tcb="OutOfDate")

@@ -86,7 +86,7 @@ def late():
 
 
 def sole_owner(*options):
-    pleiad('dev', 'up', '--sole-owner', '--spare', '1', *options)
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--spare', '1', *options)
     pleiad('dev', 'down')
     pleiad('dev', 'up')
     single_copy('only', 1)

@@ -39,7 +39,7 @@ def agree(signer, desk, *args):
 
 
 def set_up():
-    c.must("team", "init", "ann", "--no-passphrase")
+    c.must("team", "init", "ann", "--threshold", "1", "--no-passphrase")
     operator = c.json("constellation", "init")["operator"]
     refused("a setting for the folder", "team set", "init", "--replicas", "2")
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)

@@ -56,7 +56,7 @@ def policy(operation):
 
 
 def create_keys():
-    c.must("dev", "up", "--sole-owner", "--vaults", "2")
+    c.must("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", "--vaults", "2")
     os.mkdir(c.path("app"), 0o700)
     os.symlink(c.path("home", "authority"), c.path("app", "authority"))
     shutil.copy(c.path("home", "anchor.json"), c.directory)

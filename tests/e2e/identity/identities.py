@@ -80,7 +80,7 @@ def set_up():
         must(*token, curve, '--label', kind, '--id', f'0{i}')
     must(*token, 'EC:prime256v1', '--label', 'piv', '--id', '9c', '--always-auth')
     must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', 'outsider')
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     clients = [f'--client={kind}={kind}.pub' for kind in TYPES]
     clients += [f'--client=token-{label}={uri(label)}' for label in (*TYPES, 'piv')]
     pleiad('policy', 'new', 'signing', *clients, '--out', 'policy.json')

@@ -18,4 +18,4 @@ edited() { python3 -c "import json; d=json.load(open('$1')); $2; print(json.dump
 
 openssl genpkey -algorithm ed25519 -out ed25519.pem
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 -out p256.pem
-ok "dev up" run 0 pleiad dev up --sole-owner --vaults 2
+ok "dev up" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 2

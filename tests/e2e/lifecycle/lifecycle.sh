@@ -7,7 +7,7 @@ examples=$(cd "$(dirname "$0")/../../../examples" && pwd)
 export PLEIAD_HOME=$work/home
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
 cd "$work" || exit 99
-"$PLEIAD" dev up --sole-owner --vaults 2 > /dev/null || exit 99
+"$PLEIAD" dev up --sole-owner --replicas 1 --threshold 1 --vaults 2 > /dev/null || exit 99
 
 json() { python3 -c "import json, sys; d = json.load(open('out')); sys.exit(not ($1))"; }
 notes() { "$PLEIAD" sim run --as notes -- "$1" "$2" "$PLEIAD_HOME" "data/$3"; }
@@ -26,7 +26,7 @@ sed -E "s/(42){32}/$provider/" "$examples/notes/policy.json" > policy.json
 for user in alice bob; do
     mkdir -p "data/$user"
     "$PLEIAD" identity new --dir "$user" > /dev/null
-    cp -r home/vaults home/vaults.profile home/authority "$user"
+    cp -r home/vaults home/replicas home/threshold home/vaults.profile home/authority "$user"
     "$PLEIAD" identity anchor --dir "$user" --out "data/$user/anchor.json"
     "$PLEIAD" grant issue --dir "$user" --type aes256_gcm --count 1 --policy policy.json \
         --set profiles.notes-v1=@v1.profile --out "data/$user/grant.json"

@@ -21,7 +21,7 @@ sys.exit(subprocess.run(sys.argv[2:], stdin=slave).returncode)" "$1" "$PLEIAD" "
 }
 stage=(profile stage --all --vault .pleiad/vaults.profile --name)
 
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 second=$(cut -c 1-8 .pleiad/vaults | sed -n 2p)
 {
     pleiad key create --type ed25519 --name release --replicas 3

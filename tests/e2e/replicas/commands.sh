@@ -22,7 +22,7 @@ restart() { pleiad dev up > /dev/null 2>&1; }
 signs() { run 0 pleiad sign --key "$1" message && cmp -s out signature; }
 
 echo 'a message' > message
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 ok "more replicas than vaults are refused" \
     fails 3 'no key was created' key create --type ed25519 --name release --replicas 4
 ok "a key is created in two vaults" \

@@ -18,7 +18,7 @@ stop() {
     while grep -qs '^State:.[^Z]' "/proc/$pid/status"; do sleep 0.02; done
 }
 
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 pleiad dev status --json > dev.json
 pleiad identity anchor --out anchor.json
 pleiad sim measure --as billing --measured anchor.json -- "$PLEIAD" > billing.profile

@@ -12,7 +12,7 @@ only() {
 print(json.dumps(dict(j, vaults=[j['vaults'][$2]])))"
 }
 
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 read_ids
 ok "keys are created in the first two" eval 'create aes256_gcm kek && create ed25519 release && create ed25519 web'
 ok "a descriptor that another command holds is not rewritten" \

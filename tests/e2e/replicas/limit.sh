@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../upgrade/lib.sh"
 replicate() { run 0 pleiad key replicate --key "$@"; }
 
-ok "four vaults start" run 0 pleiad dev up --sole-owner --vaults 4
+ok "four vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 4
 read_ids
 ok "a key is created" run 0 pleiad key create --type ed25519 --name release --vault "${id[1]}"
 cp .pleiad/keys/release.key early.key

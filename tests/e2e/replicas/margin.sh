@@ -22,7 +22,7 @@ agree() { # KEY MARGIN STATUS-IN-METRICS
         grep -qx "pleiad_key_margin{key=\"$1\",status=\"$3\"} $2" keys.prom
 }
 
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 echo 'a secret' > secret
 pleiad key create --type aes256_gcm --name kek --replicas 1 --vault "$(vault 3)" > /dev/null 2>&1
 pleiad wrap --key kek secret > wrapped
@@ -75,7 +75,7 @@ ok "a damaged record is reported" shows 1 'wanted state is unreadable' drill --k
 pleiad dev down > /dev/null 2>&1
 rm -rf .pleiad
 
-ok "four vaults witness each other" run 0 pleiad dev up --sole-owner --witnesses
+ok "four vaults witness each other" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --witnesses
 pleiad key create --type ed25519 --name release --replicas 4 > /dev/null 2>&1
 ok "their quorum limits the margin of four replicas" agree release 1 ok
 stop 0
@@ -87,7 +87,7 @@ pleiad dev down > /dev/null 2>&1
 rm -rf .pleiad
 
 faketime=$(compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' | head -1)
-LD_PRELOAD=$faketime FAKETIME=-708h DONT_FAKE_MONOTONIC=1 pleiad dev up --sole-owner --vaults 2 > /dev/null 2>&1
+LD_PRELOAD=$faketime FAKETIME=-708h DONT_FAKE_MONOTONIC=1 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 2 > /dev/null 2>&1
 cp -r .pleiad/authority/collateral old
 pleiad dev down > /dev/null 2>&1
 find .pleiad/authority/collateral -exec touch -d "-708 hours" {} +

@@ -38,7 +38,7 @@ printf 'hello\n' > small
 : > empty
 
 # ---- The first example, and OpenSSH's format
-ok "dev up" run 0 pleiad dev up --sole-owner --tee sgx,tdx,snp,nitro
+ok "dev up" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --tee sgx,tdx,snp,nitro
 ok "an Ed25519 key is created" create ed25519 release
 ok "it signs a large file" into app.sig sign --key release --format ssh --namespace file app.tar.gz
 ok "ssh-keygen accepts the signature" ssh_accepts release app.sig app.tar.gz

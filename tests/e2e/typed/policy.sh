@@ -15,7 +15,7 @@ approve() { run 0 pleiad approval sign "$2" --identity "$1/owner.pem" --yes --ou
 new_manager() { pleiad identity new --json --dir "$1" | sed 's/.*"owner_spki_sha256":"\([0-9a-f]*\)".*/\1/'; }
 edit() { python3 -c "import json; p = json.load(open('$1')); $3; json.dump(p, open('$2', 'w'), separators=(',', ':'))"; }
 
-pleiad dev up --sole-owner --vaults 2 > /dev/null
+pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 2 > /dev/null
 pleiad identity anchor --out anchor.json
 for name in ci next; do pleiad sim measure --as "$name" --measured anchor.json -- "$PLEIAD" > "$name.profile"; done
 sed -e "s/1\{64\}/$(new_manager ann)/" -e "s/\(12\)\{32\}/$(new_manager ben)/" \

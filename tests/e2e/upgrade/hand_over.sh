@@ -25,7 +25,7 @@ ann_signs() {
 approved=(--key guarded.key --approval approved.json)
 
 cp "$VAULTD_SIM" second-build && echo 2 >> second-build
-ok "two vaults start" run 0 pleiad dev up --sole-owner --vaults 2
+ok "two vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 2
 ok "a secret is split" run 0 pleiad key split --name db -k 2 -n 2 < secret
 ok "two vaults of a second build join" \
     run 0 pleiad dev up --add 2 --program 3=second-build --program 4=second-build

@@ -7,7 +7,7 @@ holds() { grep -q "$2" ".pleiad/keys/$1.key"; }
 app() { pleiad sim run --as billing --measured anchor.json -- "$PLEIAD" "$@" --anchor anchor.json; }
 db=.pleiad/keys/db.key
 
-ok "three vaults start" run 0 pleiad dev up --sole-owner --vaults 3
+ok "three vaults start" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1 --vaults 3
 ok "a secret is split" run 0 pleiad key split --name db -k 2 -n 3 < secret
 ok "a fourth vault joins" run 0 pleiad dev up --add 1
 read_ids

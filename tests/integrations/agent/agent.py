@@ -17,7 +17,7 @@ from harness.agents import Agent, end, ok, play, pleiad, read
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     agent = Agent('run', '--client-timeout', '600')
     ok('without keys the list is 404, as in Vault', agent.get('keys?list=true') == (404, {'errors': []}))
     for module in (openssh, transit, native, socket_access, approvals, growth, transit_engine, vault_migration, network,

@@ -97,7 +97,7 @@ def settle(agent, names):
 
 def many():
     keys = int(sys.argv[1])
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     agent = Agent('run')
     few = prepare(agent)
     create(agent, [f'k{n:04}' for n in range(2500)], 'ed25519')

@@ -80,7 +80,7 @@ def default_replicas():
     ok("the folder's default applies", len(holders('signer')) == 3 == with_policy('more', replicas=4))
     ok('but not to an explicit number or vault',
        count('one', '--replicas', '1') == 1 == count('placed', '--vault', holders('signer')[0]))
-    ok('nor to a policy that allows fewer', with_policy('fewer', replicas=2) == 1 == with_policy('unstated'))
+    ok('a policy can allow fewer', with_policy('fewer', replicas=2) == 2 and with_policy('unstated') == 3)
     ok('it cannot exceed the vaults', 'exceeds' in run(PLEIAD, 'dev', 'up', '--replicas', '5').stderr)
     write('.pleiad/replicas', 'three')
     done = run(PLEIAD, 'key', 'create', '--type', 'ed25519', '--name', 'none')
@@ -89,7 +89,7 @@ def default_replicas():
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--replicas', '3', *set(sys.argv) & {'--witnesses'})
+    pleiad('dev', 'up', '--sole-owner', '--threshold', '1', '--replicas', '3', *set(sys.argv) & {'--witnesses'})
     first = set(numbers())
     for name, kind in ('signer', 'ed25519'), ('data', 'aes256_gcm'):
         pleiad('key', 'create', '--type', kind, '--name', name)

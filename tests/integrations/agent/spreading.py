@@ -128,7 +128,7 @@ def paused(agent):
 
 
 def main():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '3')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '3')
     agent = Agent('run')
     healthy(agent)
     lagging(agent)

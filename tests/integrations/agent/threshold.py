@@ -202,7 +202,7 @@ def uses(agent, transit, first):
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '--program', '4=' + os.environ['LYING'])
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--program', '4=' + os.environ['LYING'])
     liar = json.loads(pleiad('dev', 'status', '--json'))['vaults'][3]
     write('.pleiad/vaults-next.profile', read('.pleiad/vault-4.profile'))  # the folder then trusts that build too
     write('.pleiad/threshold', '2\n')

@@ -197,7 +197,7 @@ def kubernetes(_):
 def test():
     if not isolate():
         return skip("Vault's clients", 'no network of its own can be made here')
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '4')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4')
     agent = Agent('run')
     for program, part in (('vault', vault_command), ('vault', vault_server), ('vault', moving_from_vault),
                           ('sops', sops), ('cosign', cosign), ('kube-apiserver', kubernetes)):

@@ -213,7 +213,7 @@ ASK = 'approval', 'request', '--op', 'sign', '--key', 'release', 'policy.json'
 
 
 def check_all():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     make_key()
     pleiad('key', 'create', '--name', 'other', '--type', 'p256')
     for name, options in [('a public address without TLS', ['--listen', '0.0.0.0:0']),

@@ -131,7 +131,7 @@ def check_ended_vault(a, vault):
 
 
 def check_all():
-    must('dev', 'up', '--sole-owner', '--vaults', '4')
+    must('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4')
     must('identity', 'new', '--dir', 'ann')
     ids = [vault['vault_id'] for vault in json.loads(must('dev', 'status', '--json'))['vaults']]
     for name in 'disk', 'plain', 'people':

@@ -5,7 +5,7 @@ import { click, launch, look, person, pleiad, see, signIn, start, startConsole, 
 pleiad('dev', 'down');
 process.env.PLEIAD_HOME += '-team';
 process.on('exit', () => pleiad('dev', 'down'));
-pleiad('team', 'init', 'ann', '--name', 'acme', '--no-passphrase');
+pleiad('team', 'init', 'ann', '--threshold', '1', '--name', 'acme', '--no-passphrase');
 pleiad('dev', 'up', '--vaults', '4', '--witnesses');
 pleiad('key', 'create', '--type', 'ed25519', '--name', 'release');
 pleiad('team', 'invite', '--out', 'invitation.json');

@@ -175,7 +175,7 @@ def check_own_folder():
 
 
 def check_all():
-    must('team', 'init', 'ann', '--no-passphrase')
+    must('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     must('dev', 'up', '--vaults', '3')
     for name in 'release', 'old':
         must('key', 'create', '--type', 'ed25519', '--name', name)

@@ -40,7 +40,7 @@ process.on('exit', () => {
   silent.forEach((pid) => process.kill(pid, 'SIGCONT'));
   pleiad('dev', 'down');
 });
-pleiad('dev', 'up', '--sole-owner', '--vaults', '4', '--witnesses');
+pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4', '--witnesses');
 for (const build of ['v1', 'v2']) writeFileSync(`${build}.profile`, profile(build));
 pleiad('policy', 'new', 'disk', '--app', 'billing=v1.profile', '--out', 'billing.policy');
 pleiad('key', 'split', '--name', 'billing-disk', '-k', '2', '-n', '4', '--policy', 'billing.policy');

@@ -134,7 +134,7 @@ def check_identity():
 
 
 def check_all():
-    must('dev', 'up', '--sole-owner', '--vaults', '4')
+    must('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4')
     must('identity', 'new', '--dir', 'ann')
     split('disk')
     split('guarded', '--approver', 'ann')

@@ -36,7 +36,7 @@ def start(*args):
 
 
 def test():
-    must("dev", "up", "--sole-owner", "-n", "3")
+    must("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", "-n", "3")
     must("identity", "anchor", "--out", "anchor.json")
     save("secret", b"s3cret")
     split = ["key", "split", "-k", "2", "--policy", save("policy.json", owner_policy()), "--anchor", "anchor.json"]

@@ -81,7 +81,7 @@ def at_change():
 
 
 def test():
-    must("dev", "up", "--sole-owner", "-n", "2")
+    must("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", "-n", "2")
     must("identity", "anchor", "--out", "anchor.json")
     at_creation()
     checking()

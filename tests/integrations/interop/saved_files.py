@@ -199,7 +199,7 @@ def test():
     policies()
     private_keys()
     collateral()
-    must("dev", "up", "--sole-owner", "-n", "2")
+    must("dev", "up", "--sole-owner", "--replicas", "1", "--threshold", "1", "-n", "2")
     must("identity", "anchor", "--out", "anchor.json")
     blame()
     documents()

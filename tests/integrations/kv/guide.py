@@ -44,7 +44,7 @@ def test():
                     'no network of its own can be made here')
     os.environ['PATH'] = os.path.dirname(PLEIAD) + ':' + os.environ['PATH']
     stored, card = fill_vault()
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     pleiad('dev', 'up', '--witnesses')
     certify('tls-ca', issuer=None)
     certify('server', 'subjectAltName=IP:127.0.0.1')

@@ -158,7 +158,7 @@ def replaced_policy(team):
 
 
 def two_vaults(team):
-    team.does('small', 'team', 'init', 'dan', '--no-passphrase')
+    team.does('small', 'team', 'init', 'dan', '--threshold', '1', '--no-passphrase')
     try:
         team.does('small', 'dev', 'up', '--vaults', '2')
         team.does('small', 'team', 'add', '--role', 'creator', 'job=' + team.join('job', 'small'))

@@ -13,7 +13,7 @@ RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.
 
 def found(*options):
     """`app` and `app2` are the folders of two hosts of that member."""
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase')
     pleiad('dev', 'up', *options)
     pleiad('team', 'invite', '--out', 'invitation.json')
     pleiad('team', 'add', '--role', 'creator', '--group', 'kv', join('app'))

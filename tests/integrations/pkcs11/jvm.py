@@ -113,7 +113,7 @@ def program(agent):
 def test():
     if not shutil.which('javac'):
         return skip('Java uses the module', 'there is no javac on PATH')
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '1')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '1')
     agent = Agent('run')
     os.environ.update(PLEIAD_AGENT=agent.env['PLEIAD_AGENT'])
     write('java.cfg',

@@ -53,7 +53,7 @@ def test():
     folder = os.environ.get('OPENSSL_MODULES') or must('openssl', 'info', '-modulesdir').strip()
     if not os.path.exists(folder + '/pkcs11.so'):
         return skip("OpenSSL's pkcs11-provider", 'pkcs11-provider is not installed')
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '4')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '4')
     agent = Agent('run')
     env['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
     write('message', 'A message to sign.\n')

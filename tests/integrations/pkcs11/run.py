@@ -22,7 +22,7 @@ from harness.native_socket import COMPLETE, CREATE_OBJECT, DENIED, DETAILED, EXI
 
 
 def api():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '3')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '3')
     agent = Agent('run')
     write('known', bytes(range(32)), 0o600)
     for name, kind in (('known-aes', 'aes256_gcm'), ('known-iv', 'aes256_gcm_caller_iv'),
@@ -56,7 +56,7 @@ def labels_of_other_users():
 
 
 def programs():
-    pleiad('dev', 'up', '--sole-owner', '--vaults', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '--vaults', '2')
     agent = Agent('run', *nginx.AGENT_OPTIONS)
     os.environ.update(PLEIAD_AGENT=agent.env['PLEIAD_AGENT'], PKCS11_MODULE_PATH=tools.MODULE)
     tools.test(agent)

@@ -129,7 +129,7 @@ class EnclaveApplication:
 def begin_team(*options):
     os.mkdir(HOME, 0o700)
     must(program('pleiad-simd'), '--new-authority', AUTHORITY)
-    pleiad('team', 'init', 'ann', '--no-passphrase', *options)
+    pleiad('team', 'init', 'ann', '--threshold', '1', '--no-passphrase', *options)
 
 
 def play_under_gramine(test):

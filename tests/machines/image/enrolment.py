@@ -234,7 +234,7 @@ def on_azure(machine, other_key):
 
 def test():
     desk.env["no_proxy"] = "*"
-    desk.must("team", "init", "ann")
+    desk.must("team", "init", "ann", "--threshold", "1")
     settings = desk.must("image", "settings")
     aws, google, azure = [Rented(cloud, cloud.name, settings) for cloud in open_clouds()]
     usage()

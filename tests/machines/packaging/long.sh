@@ -178,7 +178,7 @@ measurement() {
     ok "MRENCLAVE is read from the SIGSTRUCT" prints '^gramine +(41){32}$'
     expected=$(awk '$1 == "sim-sgx" { print $2 }' "$work/out")
     export PLEIAD_HOME=$work/home
-    ok "the packaged simulator starts" run 0 pleiad dev up --sole-owner
+    ok "the packaged simulator starts" run 0 pleiad dev up --sole-owner --replicas 1 --threshold 1
     ok "its evidence shows the rebuilt measurement" run 0 pleiad vault status --measurement "$expected"
     ok "another measurement is refused" run 1 pleiad vault status --measurement "$(tr 0-9a-f 1-9a-f0 <<< "$expected")"
     ok "and the actual one is named" says "$expected"

@@ -27,7 +27,7 @@ def application(folder):
 
 
 def test():
-    pleiad('dev', 'up', '--sole-owner', '-n', '2')
+    pleiad('dev', 'up', '--sole-owner', '--replicas', '1', '--threshold', '1', '-n', '2')
     old, new = (vault['vault_id'] for vault in json.loads(pleiad('dev', 'status', '--json'))['vaults'])
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'release', '--vault', old)
     pleiad('profile', 'stage', '--all', '--vault', '--name', 'next', '.pleiad/vaults.profile')
