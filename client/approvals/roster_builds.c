@@ -4,7 +4,8 @@
 #include "client/approvals/enrolment.h"
 #include "client/approvals/roster_page.h"
 #include "client/base/common.h"
-#include "policy/team/roster.h"
+#include "policy/team/annex.h"
+#include "policy/team/closing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -169,12 +170,49 @@ static void tell(const struct page *p, struct pl_span was, struct pl_span is)
     pl_display_paths(p->w, was, is, NULL);
 }
 
+static bool is_accepted(const struct pl_roster *r, struct pl_span value)
+{
+    for (size_t i = 0; i < r->m.vault_profiles.n; i++)
+        if (memmem(r->m.vault_profiles.v[i].p, r->m.vault_profiles.v[i].n, value.p, value.n))
+            return true;
+    return false;
+}
+
+static void tell_mark(const struct page *p, const char *what, struct pl_span value)
+{
+    pl_display_line(p->w, "%s: ", what);
+    pl_display_value(p->w, value);
+}
+
+/* A mark on a build that is no longer accepted has no effect, so a summary omits its removal. */
+static void tell_replaced(const struct page *p, size_t start)
+{
+    const struct pl_span was = pl_roster_replaced(p->was), is = pl_roster_replaced(p->is);
+    const size_t before = p->w->n;
+    if (pl_annex_lacks(p->was, PL_PART_ANNEX) || pl_annex_lacks(p->is, PL_PART_ANNEX))
+        return;
+    PL_EACH_ELEMENT(value, is)
+        if (!pl_json_array_has(was, value.value))
+            tell_mark(p, "End this build of the vaults once none runs it", value.value);
+    PL_EACH_ELEMENT(value, was) {
+        if (pl_json_array_has(is, value.value))
+            continue;
+        if (is_accepted(p->is, value.value))
+            tell_mark(p, "KEEP this build of the vaults, which was to end", value.value);
+        else if (!pl_is_plain(p))
+            tell_mark(p, "Forget this replaced build of the vaults", value.value);
+    }
+    if (before == start && pl_roster_same_config(p->was, p->is))
+        pl_note_aim_since(p, before, PL_AIM_VAULT_TERMS);
+}
+
 void pl_display_builds(const struct page *p)
 {
     const struct pl_spans was = p->was->m.vault_profiles, is = p->is->m.vault_profiles;
     struct pl_span former[PL_ROSTER_BUILDS] = {0};
     const struct pl_span none = {0};
     const unsigned taken = pair(former, was, is);
+    const size_t start = p->w->n;
     pl_display_enrolment(p->w, was, is);
     for (size_t k = 0; k < was.n; k++)
         if (!(taken >> k & 1))
@@ -182,4 +220,5 @@ void pl_display_builds(const struct page *p)
     for (size_t i = 0; i < is.n; i++)
         if (!pl_span_eq(former[i], is.v[i]))
             tell(p, former[i], is.v[i]);
+    tell_replaced(p, start);
 }

@@ -6,6 +6,7 @@
 #include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "policy/team/annex.h"
+#include "policy/team/closing.h"
 #include "policy/backup/backup.h"
 #include "policy/team/builds.h"
 #include "policy/change.h"
@@ -467,6 +468,7 @@ static void tell_annex(const struct page *p)
                                        ("/" PL_ANNEX_P256),
                                        ("/" PL_ANNEX_NUMBERED),
                                        ("/" PL_ANNEX_SAFE),
+                                       ("/" PL_ANNEX_REPLACED),
                                        ("/" PL_ANNEX_CUSTOMERS),
                                        NULL};
     const bool tells_holds =

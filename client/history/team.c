@@ -9,6 +9,7 @@
 #include "private/archive.h"
 #include "private/builds.h"
 #include "private/cleanup.h"
+#include "policy/team/closing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -175,14 +176,20 @@ static pl_err take_roster(struct document **out, struct pl_history *h, struct pl
     if (e != PL_OK)
         return unless_invalid(e);
     const struct pl_roster *basis = basis_at(h, r->m.serial - 1);
-    if (memcmp(r->team, pl_anchor_roster(h->hsm->anchor)->team, sizeof(r->team)) != 0 ||
-        pl_roster_follows(basis, r) != PL_OK)
+    if (memcmp(r->team, pl_anchor_roster(h->hsm->anchor)->team, sizeof(r->team)) != 0)
+        return PL_OK;
+    const struct pl_roster *previous = roster_at(h, r->m.serial - 1, r);
+    const bool closes = previous && pl_roster_closes(previous, r);
+    if (!closes && pl_roster_follows(basis, r) != PL_OK)
         return PL_OK;
     PL_TRY(document_of(out, h->team, r, NULL));
     for (size_t i = 0; i < r->envelopes.n; i++) {
         const struct pl_roster_member *was = basis ? pl_roster_signer(r, i, basis) : NULL;
         add_signer(*out, was && was->admin_bit ? was : pl_roster_signer(r, i, r));
     }
+    const struct pl_roster_member *closer = closes ? pl_roster_signer(r, 0, r) : NULL;
+    if (!(*out)->signers && pl_member_maintains(closer))
+        (void)snprintf((*out)->signer[(*out)->signers++], NAME_SIZE, "%s", closer->name);
     if ((*out)
             ->roster) /* the signatures also verify for a copy whose vault has left out the annex */
         return unless_invalid(pl_annex_offer((*out)->roster, h->team->crypto, r->annex));

@@ -9,6 +9,7 @@
 #include "client/inventory/problem.h"
 #include "client/inventory/repairers.h"
 #include "client/inventory/requests.h"
+#include "client/inventory/unused.h"
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
@@ -391,6 +392,7 @@ static void advise_on_all(struct pl_health *h)
     advise_on_leftovers(h);
     advise_on_replaced_values(h);
     advise_on_roster(h);
+    pl_health_unused_terms(h);
     pl_health_foreign(h);
     pl_health_limits(h);
     pl_health_mounts(h);

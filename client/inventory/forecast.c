@@ -220,6 +220,35 @@ static bool rests(const struct pl_health_entry *e)
            (e->dormant || (!pl_is_narrowing(e->plan.state) && pl_plan_deletion(&e->plan)));
 }
 
+static bool is_certified_by_owner(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    return pl_store_path(path, h->hsm->folder, e->key.name, PL_STORE_KEY) == PL_OK &&
+           pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
+           !pl_span_contains(pl_wr_span(&text), h->hsm->anchor->certificate);
+}
+
+/* An adoption lets the administrators list each key that it gives to the team. */
+static bool stays_with_former_owner(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    const struct pl_roster_member *caller =
+        roster ? pl_anchor_member(h->hsm->anchor, h->hsm->app) : NULL;
+    return e->hidden && caller && roster->m.has_adopted &&
+           (caller->admin_bit || caller->maintains) && is_certified_by_owner(h, e);
+}
+
+static void leave_to_former_owner(struct pl_forecast *f)
+{
+    *f = (struct pl_forecast){
+        .obstacle = PL_LEFT_NOT_OWNER,
+        .explanation = "it has stayed with owner.pem since the adoption; repair it with --dir "
+                       "naming the folder former-owner, after adding a sealed vault if it needs a "
+                       "new copy",
+        .rests = f->rests};
+}
+
 void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_forecast *f = &e->forecast;
@@ -241,6 +270,8 @@ void pl_entry_forecast(struct pl_health *h, struct pl_health_entry *e)
         read_rebuilds(h, e, &p);
     if (recalled.kind && f->action != PL_DO_FREEZE)
         *f = (struct pl_forecast){.action = recalled.kind, .rests = f->rests};
+    if (f->action && !e->key.outside && stays_with_former_owner(h, e))
+        leave_to_former_owner(f);
     const enum pl_item_verdict verdict = e->key.verdict;
     e->key.repairable = (f->action || has_stale_record(e, &p)) && verdict != PL_VERDICT_LOST &&
                         verdict != PL_VERDICT_SUSPENDED && verdict != PL_VERDICT_OK;

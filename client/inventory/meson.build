@@ -5,4 +5,4 @@ client_sources += files('advice.c', 'aftermath.c', 'authorities.c', 'builds.c', 
   'lost.c', 'members.c', 'named.c', 'origin.c', 'owners.c', 'policies.c', 'problem.c', 'remembered.c',
   'repairers.c', 'requests.c', 'reshared.c', 'saved.c',
   'secrets.c', 'shares.c', 'sources.c', 'summary.c', 'survey.c', 'take.c', 'tracked.c', 'vaults.c', 'vendors.c',
-  'versions.c')
+  'unused.c', 'versions.c')

@@ -1,4 +1,5 @@
 #include "client/inventory/saved.h"
+#include "client/vault_list/team.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/sources.h"
 #include "client/vault_list/team.h"
@@ -74,7 +75,8 @@ pl_err pl_saved_new(struct pl_saved **out, struct pl_hsm *hsm, const struct pl_r
     pl_map_init(&s->copies, sizeof(struct copy), seed);
     pl_map_init(&s->gaps, sizeof(uint64_t), seed);
     PL_TRY(pl_kv_entry_new(&s->reader, hsm, NULL, ""));
-    PL_REQUIRE(s->reader->reg.by.serial == roster->m.serial, RECORD_ROSTER);
+    PL_REQUIRE(pl_anchor_roster(s->reader->reg.anchor)->m.serial == roster->m.serial,
+               RECORD_ROSTER);
     return PL_OK;
 }
 

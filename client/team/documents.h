@@ -25,4 +25,7 @@ PL_CHECKED pl_err pl_team_keep_annexes(const struct pl_team *team);
  * restarting. Fails like pl_annex_obtain(), or with ROSTER_STALE. */
 PL_CHECKED pl_err pl_team_require_annex(const struct pl_team *team);
 
+/* publish.c. pl_team_apply() for a roster that no request carries. */
+PL_CHECKED pl_err pl_team_publish(struct pl_team *team, struct pl_roster *next);
+
 #endif

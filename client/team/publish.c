@@ -5,6 +5,7 @@
 #include "client/approvals/roster_request.h"
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
+#include "policy/team/closing.h"
 #include "private/roster_warnings.h"
 
 #include <stdio.h>
@@ -129,11 +130,13 @@ static uint64_t answering(const struct delivery *d, uint64_t vaults, enum pl_cod
     return set & vaults;
 }
 
-/* A vault that is new, or was away for long, gets the whole chain. */
+/* A vault that is new, or was away for long, gets the whole chain. So does one that lacks the
+ * predecessor of a closing roster, and therefore misses a quorum's signatures. */
 static pl_err deliver(struct delivery *d, const struct pl_chain *chain, uint64_t vaults)
 {
     PL_TRY(put(d, pl_chain_head(chain), vaults));
-    const uint64_t behind = answering(d, vaults, PL_E_ROSTER_GAP);
+    const uint64_t behind =
+        answering(d, vaults, PL_E_ROSTER_GAP) | answering(d, vaults, PL_E_ROSTER_QUORUM);
     for (size_t i = 0; behind && i < chain->n; i++)
         PL_TRY(put(d, chain->roster[i], behind));
     d->logged |= answering(d, vaults, PL_E_OK);
@@ -218,19 +221,13 @@ static pl_err spread_holds(const struct pl_team *team)
     return pl_team_give_holds(&set, team, NULL);
 }
 
-pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
-                     struct pl_report *report)
+/* `request`, which may be NULL, is the one for `next`. */
+static pl_err apply(struct pl_team *team, struct pl_roster *next, const struct pl_approval *request,
+                    struct pl_report *report)
 {
     struct delivery *d PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*d));
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    struct pl_roster *next =
-        request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);
-    pl_hsm_enter();
-    if (report)
-        memset(report, 0, sizeof(*report));
     PL_REQUIRE(d, NO_MEMORY);
-    if (!next)
-        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
     d->team = team;
     PL_TRY(explain_fork(pl_team_list_extend(&list, team->anchor->list, next)));
     if (request)
@@ -253,6 +250,27 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     PL_TRY(pl_team_keep_annexes(team));
     PL_TRY(spread_holds(team));
     return pl_team_inform(team);
+}
+
+pl_err pl_team_publish(struct pl_team *team, struct pl_roster *next)
+{
+    return apply(team, next, NULL, NULL);
+}
+
+pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
+                     struct pl_report *report)
+{
+    struct pl_roster *next =
+        request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);
+    pl_hsm_enter();
+    if (report)
+        memset(report, 0, sizeof(*report));
+    if (!next)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
+    /* A vault that lacks the newest roster may need the annexes of those before it. */
+    if (pl_chain_decided(&team->anchor->list->chain) < team->anchor->list->chain.n)
+        PL_TRY(pl_team_keep_annexes(team));
+    return apply(team, next, request, report);
 }
 
 /* A request carries an unchanged configuration only from its first signature on, and not at all if

@@ -38,6 +38,11 @@ static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
     const struct pl_roster *head = pl_chain_head(&list->chain);
     if (head && b->shunned && memcmp(head->sha256, b->shunned, sizeof(head->sha256)) == 0)
         return PL_OK;
+    /* The quorum's roster has overridden the closing roster that the caller knows. */
+    const struct pl_roster *known = pl_anchor_hosts(b->owner);
+    PL_REQUIRE(!head || !known || head->m.serial != known->m.serial ||
+                   memcmp(head->sha256, known->sha256, sizeof(head->sha256)) == 0,
+               ROSTER_FORK);
     if (list->m.serial <= b->serial) {
         b->same += head && memmem(body.p, body.n, head->statement.p, head->statement.n);
         return PL_OK;

@@ -31,10 +31,11 @@ ACCOUNT_FOR(update, PL_API_BIT(update, policy), 0);
 ACCOUNT_FOR(stage, PL_API_BIT(stage, document), 0);
 ACCOUNT_FOR(retire, PL_API_BIT(retire, profile), 0);
 /* These exempt members are preconditions: they can only make the request fail. Those of a freeze
- * only restrict what a later unfreeze allows. */
+ * only restrict what a later unfreeze allows. `shown` proves a fact, for which nobody signs. */
 ACCOUNT_FOR(operation, 0,
             PL_API_BIT(operation, prepared) | PL_API_BIT(operation, missed_policy) |
-                PL_API_BIT(operation, missed_min_version));
+                PL_API_BIT(operation, missed_min_version) | PL_API_BIT(operation, shown) |
+                PL_API_BIT(operation, shown_by));
 ACCOUNT_FOR(export, PL_API_BIT(export, version), PL_API_BIT(export, prepared));
 ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
             PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, shown) | PL_API_BIT(rotate, shown_by) |

@@ -5,6 +5,7 @@
 #include "vault/team/signer.h"
 #include "vault/team/team.h"
 #include "routes.h"
+#include "policy/team/closing.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -64,6 +65,7 @@ static pl_err identify(struct request *q)
     const struct pl_roster_member *who =
         peer->has_key ? pl_roster_by_key(roster, peer->spki_sha256) : NULL;
     PL_TRY(pl_register_caller(&q->call.by, q->w->env.crypto, roster, who));
+    pl_chain_fence(&q->call.by.serial, q->call.by.roster, pl_vault_rosters(q->w->vd->vault));
     q->call.by.vault_listed = pl_roster_vault(roster, q->w->vd->self.vault_id) != NULL;
     q->call.by.attested = peer->claims != NULL;
     return q->call.application

@@ -1,6 +1,8 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
  * other pass them on (vault/team/team.h). A vault does all of this before it serves, too. */
+#include "api/protocol.h"
 #include "policy/team/annex.h"
+#include "policy/team/closing.h"
 #include "vault/acceptance.h"
 #include "vault/holds/holds.h"
 #include "generation.h"
@@ -107,8 +109,10 @@ pl_err serve_rosters(const struct routed *q, struct parked *p)
     PL_REQUIRE(pl_undecimal(&serial, q->argument) == PL_OK, NO_ROUTE);
     PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
     pthread_mutex_lock(&vd->mutex);
-    const struct pl_chain *chain = pl_vault_rosters(vd->vault);
-    const pl_err e = pl_chain_answer(&p->body, chain, serial, q->r->if_none_match, CHAIN_BYTES);
+    struct pl_chain chain = *pl_vault_rosters(vd->vault);
+    if (pl_span_is(q->r->protocol, PL_PROTOCOL_WORDS)) /* it would refuse a closing roster */
+        chain.n = pl_chain_decided(&chain);
+    const pl_err e = pl_chain_answer(&p->body, &chain, serial, q->r->if_none_match, CHAIN_BYTES);
     p->on.size = pl_vault_roster_wait(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
     pl_conn_budget(q->c, (unsigned)(p->body.n >> 16));

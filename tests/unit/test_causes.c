@@ -44,8 +44,8 @@ static pl_err post(const struct pl_priv *key, const char *path, const char *tail
 
 TEST(only_the_whole_protocol_or_a_later_one_is_current)
 {
-    const struct pl_span own = PL_LIT(PL_PROTOCOL);
-    CHECK(pl_protocol_is_current(own) && pl_protocol_is_current(PL_LIT(PL_PROTOCOL ", 2")));
+    const struct pl_span own = PL_LIT(PL_PROTOCOL_WORDS);
+    CHECK(pl_protocol_is_current(own) && pl_protocol_is_current(PL_LIT(PL_PROTOCOL)));
     for (size_t n = 0; n < own.n; n++)
         CHECK(!pl_protocol_is_current(pl_span(own.p, n)));
     CHECK(!pl_protocol_is_current(PL_LIT("x" PL_PROTOCOL)));

@@ -1,9 +1,10 @@
 /* The builds that a roster accepts, as sets of measurements. */
 #include "attest/tpm/eventlog.h"
 #include "attest/tpm/tpm.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/terms.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { TEXT_BYTES = 16 * 1024, FILE_BYTES = 256 * 1024 };
@@ -13,6 +14,14 @@ bool builds_have(const struct builds *set, const struct build *one)
     for (size_t i = 0; i < set->n; i++)
         if (set->build[i].kind == one->kind &&
             memcmp(set->build[i].value, one->value, sizeof(one->value)) == 0)
+            return true;
+    return false;
+}
+
+bool builds_have_kind(const struct builds *set, const struct kind *kind)
+{
+    for (size_t i = 0; i < set->n; i++)
+        if (set->build[i].kind == kind)
             return true;
     return false;
 }
@@ -160,19 +169,23 @@ static bool lists(struct pl_span values, const char *hex)
     return values.n && memmem(values.p, values.n, hex, strlen(hex));
 }
 
+static bool profile_lists(struct pl_span profile, const struct build *one)
+{
+    const struct pl_span measurements = pl_json_member(profile, "measurements");
+    for (size_t k = 0; k < CLAIMS_MAX && one->kind->claim[k]; k++)
+        if (!lists(pl_json_member(measurements, one->kind->claim[k]), one->value[k]))
+            return false;
+    return true;
+}
+
 bool profiles_list(struct pl_span array, const struct build *one)
 {
     struct pl_span profile;
     struct pl_json j;
     pl_json_init(&j, array);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
-        const struct pl_span measurements = pl_json_member(profile, "measurements");
-        bool all = true;
-        for (size_t k = 0; k < CLAIMS_MAX && one->kind->claim[k]; k++)
-            all = all && lists(pl_json_member(measurements, one->kind->claim[k]), one->value[k]);
-        if (all)
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        if (profile_lists(profile, one))
             return true;
-    }
     return false;
 }
 
@@ -236,6 +249,30 @@ static pl_err rewrite(struct pl_wr *out, struct pl_span profile, const struct bu
     return pl_wr_end(out);
 }
 
+static pl_err add_rewritten(struct profiles *out, struct pl_span profile, const struct builds *set,
+                            bool only)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    PL_TRY(rewrite(&text, profile, set, only));
+    return text.n ? profiles_add_once(out, pl_wr_span(&text)) : PL_OK;
+}
+
+static void builds_free(struct builds **sets) { free(*sets); }
+
+/* The builds that it lists keep the profile, and the others get a copy without debug mode. */
+static pl_err split_debug_profile(struct profiles *out, struct pl_span profile,
+                                  const struct builds *set, bool only)
+{
+    struct builds *part PL_CLEANUP(builds_free) = calloc(2, sizeof(*part));
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    PL_REQUIRE(part, NO_MEMORY);
+    for (const struct build *b = set->build; b < set->build + set->n; b++)
+        PL_TRY(builds_add(&part[profile_lists(profile, b)], b));
+    PL_TRY(add_rewritten(out, profile, &part[1], only));
+    PL_TRY(terms_without_debug(&plain, profile));
+    return add_rewritten(out, pl_wr_span(&plain), &part[0], true);
+}
+
 pl_err profiles_with_builds(struct profiles *out, struct pl_span array, const struct builds *set,
                             bool only)
 {
@@ -243,12 +280,10 @@ pl_err profiles_with_builds(struct profiles *out, struct pl_span array, const st
     struct pl_json j;
     pl_json_init(&j, array);
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
-        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
-        PL_TRY(rewrite(&text, profile, set, only));
-        bool skip = text.n == 0;
-        for (size_t i = 0; i < out->n; i++)
-            skip |= pl_span_is(pl_wr_span(&text), out->text[i]);
-        PL_TRY(skip ? PL_OK : profiles_add(out, pl_wr_span(&text)));
+        if (pl_span_is(pl_json_member(profile, "debug"), "true"))
+            PL_TRY(split_debug_profile(out, profile, set, only));
+        else
+            PL_TRY(add_rewritten(out, profile, set, only));
     }
     return pl_json_end(&j);
 }

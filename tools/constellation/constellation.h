@@ -236,8 +236,6 @@ PL_CHECKED pl_err profiles_write(const struct constellation *c, bool transition)
 bool profiles_have(const struct constellation *c, const char *measured);
 /* Whether they accept a build that no vault is known to run. */
 bool profiles_have_idle_build(const struct constellation *c);
-/* Whether they accept a build only for a vault that is being retired. */
-bool profiles_outlast_retiree(const struct record *r);
 /* Refuses unless they accept what each listed vault that stays runs now. */
 int profiles_check_builds(const struct constellation *c);
 
@@ -250,6 +248,7 @@ void profiles_free(struct profiles *p);
 /* Appends `text` with `with` in place of `part`, which lies within it. */
 void put_replaced(struct pl_wr *out, struct pl_span text, struct pl_span part, struct pl_span with);
 PL_CHECKED pl_err profiles_add(struct profiles *p, struct pl_span text);
+PL_CHECKED pl_err profiles_add_once(struct profiles *p, struct pl_span text);
 /* The same profiles in memory, with one for each of r->authorities in place of the TPM's. In a
  * transition they accept the retiring vaults' builds too, since those must still list their copies.
  */
@@ -275,6 +274,7 @@ struct builds {
 };
 bool build_set_value(struct build *out, size_t claim, struct pl_span hex); /* false: it is no hex */
 bool builds_have(const struct builds *set, const struct build *one);
+bool builds_have_kind(const struct builds *set, const struct kind *kind);
 PL_CHECKED pl_err builds_add(struct builds *set, const struct build *one);
 /* Adds those of evidence, or of a profile's `measurements`. JSON_MISSING, JSON_VALUE. */
 PL_CHECKED pl_err builds_read(struct builds *set, struct pl_span object);
@@ -284,7 +284,8 @@ PL_CHECKED pl_err builds_read_profile(struct builds *set, struct pl_span profile
 int builds_given(struct builds *out, const struct tool *t);
 /* Whether a profile in a canonical JSON array has the build's measurements. */
 bool profiles_list(struct pl_span array, const struct build *one);
-/* Those profiles with these builds too, or `only` with these. */
+/* Those profiles with these builds too, or `only` with these. A build that they did not list is
+ * never accepted in debug mode. */
 PL_CHECKED pl_err profiles_with_builds(struct profiles *out, struct pl_span array,
                                        const struct builds *set, bool only);
 
@@ -396,9 +397,6 @@ int roster_check(const struct constellation *c);
 int roster_propose(struct constellation *c);
 /* Puts other profiles into the draft. */
 PL_CHECKED pl_err roster_set_profiles(struct constellation *c, const struct profiles *profiles);
-/* Commits a draft that only withdraws something. Unless --close is given, it does not ask others to
- * sign, and says what the roster `still` accepts. */
-int roster_close(struct constellation *c, const char *still);
 /* apply(), once the roster says what the record does. */
 int roster_apply(struct constellation *c);
 /* Whether the team has lost most of its vaults, and has not confirmed their restore. Blocks. */

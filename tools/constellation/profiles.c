@@ -238,6 +238,14 @@ pl_err profiles_add(struct profiles *p, struct pl_span text)
     return end_profile(p);
 }
 
+pl_err profiles_add_once(struct profiles *p, struct pl_span text)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (pl_span_is(text, p->text[i]))
+            return PL_OK;
+    return profiles_add(p, text);
+}
+
 pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition)
 {
     for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
@@ -360,22 +368,6 @@ bool profiles_have_idle_build(const struct constellation *c)
         for (pl_json_array(&values); pl_json_item(&values) && pl_json_raw(&values, &value);)
             if (!is_run(&c->r, kind->claim[0], value))
                 return true;
-    }
-    return false;
-}
-
-bool profiles_outlast_retiree(const struct record *r)
-{
-    for (const struct member *m = r->member; m < r->member + r->members; m++) {
-        const struct kind *kind = m->retires ? kind_of(m) : NULL;
-        bool has_kind = false, has_build = false;
-        for (const struct member *v = r->member; kind && v < r->member + r->members; v++) {
-            has_kind |= counts(v, kind, false);
-            has_build |= counts(v, kind, false) &&
-                         pl_span_eq(fact(v, "main_measurement"), fact(m, "main_measurement"));
-        }
-        if (has_kind && !has_build)
-            return true;
     }
     return false;
 }

@@ -4,14 +4,13 @@
  *  1. Deliver the configuration, and wait until all vaults serve under it.
  *  2. Retire the vaults that leave, unless that would now lose something.
  *
- * A closing roster then accepts only the new configuration. If this desk cannot sign it alone, it
- * is left to the next change of the vaults. */
+ * A closing roster then accepts only the new configuration; see closing.h. */
 #include "private/customers.h"
 #include "policy/config.h"
 #include "private/restore.h"
 #include "private/team_state.h"
 #include "tools/team/restore.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/closing.h"
 #include "tools/constellation/providers.h"
 #include "tools/constellation/terms.h"
 #include "tools/constellation/tpms.h"
@@ -97,7 +96,8 @@ static pl_err draft(struct constellation *c)
         change.replaced_config = (struct pl_bytes){previous.p, previous.n};
         PL_TRY(configs_keep(&c->h, pl_wr_span(&previous)));
     }
-    return pl_team_change(c->team.team, &change);
+    PL_TRY(pl_team_change(c->team.team, &change));
+    return closing_mark_retirees(c, &l.profiles);
 }
 
 int roster_propose(struct constellation *c)
@@ -162,43 +162,6 @@ pl_err roster_set_profiles(struct constellation *c, const struct profiles *profi
     return pl_team_change(c->team.team, &(struct pl_team_change){.vaults = &l.spec});
 }
 
-int roster_close(struct constellation *c, const char *still)
-{
-    const unsigned quorum = pl_team_about(c->team.team)->quorum;
-    struct pl_approval *request;
-    if (tool_takes(c->t, "close") && tool_flag(c->t, "close"))
-        return tool_team_commit(c->t, &c->team);
-    pl_err e = pl_team_request(c->team.team, NULL, &request);
-    const bool changes = request != NULL;
-    pl_approval_close(request);
-    if (e == PL_OK && changes)
-        e = quorum == 1 || c->order.cosigner || tool_nth_if_taken(c->t, "sign-with", quorum - 2)
-                ? tool_team_commit_now(c->t, &c->team)
-                : PL_FAIL(ROSTER_QUORUM);
-    if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
-        return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
-    tool_note(c->t, "the roster accepts %s", still);
-    return -1;
-}
-
-static int close_change(struct constellation *c)
-{
-    struct profiles closed PL_CLEANUP(profiles_free) = {0};
-    const struct pl_span profiles = tool_roster_field(&c->team, "vault_profiles");
-    if (strcmp(c->r.replaces, NO_ROOT) == 0 ||
-        !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
-        return -1;
-    pl_err e = profiles_copy(&closed, profiles, c->r.root);
-    if (e == PL_OK)
-        e = tpms_put(&closed, c);
-    if (e == PL_OK)
-        e = roster_set_profiles(c, &closed);
-    return e == PL_OK
-               ? roster_close(c, "the previous configuration too, until the vaults next "
-                                 "change or the quorum signs `pleiad constellation resume --close`")
-               : tool_use_fail(c->t, "roster", e);
-}
-
 bool roster_awaits_restore(const struct constellation *c)
 {
     struct pl_hsm *hsm = NULL;
@@ -250,13 +213,12 @@ int roster_apply(struct constellation *c)
         code = losses_check_retirement(c);
     if (code >= 0)
         return code;
-    if (!c->order.builds && profiles_outlast_retiree(&c->r))
-        tool_note(c->t,
-                  "the roster accepts the old vault's build too, until the vaults next change or "
-                  "the quorum signs `pleiad constellation update --close`");
     retire(c);
     record_settle(&c->r);
     c->pending = c->same_config = false;
+    code = closing_end_replaced(c);
+    if (code >= 0)
+        return code;
     e = update_owners_list(c, false);
     if (e != PL_OK)
         return tool_fail(c->t, "the owner's vault list", e);
@@ -264,5 +226,5 @@ int roster_apply(struct constellation *c)
     if (changes)
         tell_next_steps(c);
     e = pl_team_require_instance(c->h.dir) == PL_OK ? tool_keep_anchor(c->app, &c->h) : PL_OK;
-    return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
+    return e == PL_OK ? -1 : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

@@ -1,6 +1,7 @@
 #include "tools/constellation/terms.h"
 #include "attest/attest.h"
 #include "attest/tpm/personal.h"
+#include "policy/team/closing.h"
 #include "private/explain.h"
 #include "tools/constellation/tpms.h"
 
@@ -225,14 +226,6 @@ pl_err terms_keep(struct pl_wr *out, const struct constellation *c, struct pl_sp
     return put_merged(out, &m, m.n ? m.related[0] : PL_LIT("{}"));
 }
 
-static pl_err add_once(struct profiles *out, struct pl_span profile)
-{
-    for (size_t i = 0; i < out->n; i++)
-        if (pl_span_is(profile, out->text[i]))
-            return PL_OK;
-    return profiles_add(out, profile);
-}
-
 static pl_err divide(struct profiles *out, const struct constellation *c, struct pl_span draft)
 {
     struct merge m = begin(c, draft);
@@ -240,7 +233,7 @@ static pl_err divide(struct profiles *out, const struct constellation *c, struct
     for (size_t i = 0; i < m.n; i++) {
         struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
         PL_TRY(put_merged(&text, &m, m.related[i]));
-        PL_TRY(m.is_empty ? PL_OK : add_once(out, pl_wr_span(&text)));
+        PL_TRY(m.is_empty ? PL_OK : profiles_add_once(out, pl_wr_span(&text)));
     }
     return m.n ? PL_OK : profiles_add(out, draft);
 }
@@ -268,14 +261,31 @@ static bool knows_all_vaults(const struct record *r)
     return r->members > 0;
 }
 
-static bool needs_debug(const struct record *r, const struct kind *kind, bool with_retirees)
+pl_err terms_without_debug(struct pl_wr *out, struct pl_span profile)
 {
-    for (const struct member *v = r->member; v < r->member + r->members; v++)
-        if (member_is_needed(v, with_retirees) &&
-            (!kind || kind_in(pl_span_str(v->evidence)) == kind) &&
-            pl_span_is(fact(v, "debug"), "true"))
+    return pl_profile_without(out, profile, PL_LIT("[]"), false);
+}
+
+static bool had_debug(const struct constellation *c, struct pl_span profile)
+{
+    struct pl_span old;
+    struct pl_json j;
+    pl_json_init(&j, derive_profiles(c));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &old);)
+        if (pl_span_is(pl_json_member(old, "debug"), "true") && shares_build(old, profile))
             return true;
-    return !knows_all_vaults(r);
+    return false;
+}
+
+bool terms_need_debug(const struct constellation *c, struct pl_span profile, bool with_retirees)
+{
+    const struct record *r = &c->r;
+    const struct kind *kind = kind_of(profile);
+    for (const struct member *v = r->member; v < r->member + r->members; v++)
+        if (member_is_needed(v, with_retirees) && pl_span_is(fact(v, "debug"), "true") &&
+            (!kind || lists(measured(profile, kind->claim[0]), fact(v, kind->claim[0]))))
+            return true;
+    return !knows_all_vaults(r) && (!kind || had_debug(c, profile));
 }
 
 /* A profile may have the hexadecimal digits of a machine's id in either case. */
@@ -342,7 +352,7 @@ static pl_err narrow(struct pl_wr *out, bool *has_machine, const struct constell
             break;
         if (strcmp(name, "platforms") == 0 && *has_machine)
             value = pl_wr_span(&machines);
-        if (strcmp(name, "debug") != 0 || needs_debug(&c->r, kind_of(profile), with_retirees))
+        if (strcmp(name, "debug") != 0 || terms_need_debug(c, profile, with_retirees))
             pl_jw_put_raw(&w, name, value);
     }
     pl_jw_close(&w, '}');
@@ -364,7 +374,7 @@ pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
         struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
         bool has_machine;
         PL_TRY(narrow(&text, &has_machine, c, pl_span_str(profiles->text[i]), true));
-        PL_TRY(has_machine ? add_once(out, pl_wr_span(&text)) : PL_OK);
+        PL_TRY(has_machine ? profiles_add_once(out, pl_wr_span(&text)) : PL_OK);
     }
     if (profiles->n && !out->n)
         return pl_hsm_explain(

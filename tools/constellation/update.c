@@ -3,10 +3,12 @@
  *
  *  1. The quorum accepts the new builds beside the present ones.
  *  2. Each host is updated in turn, and only while all the other vaults serve.
- *  3. Builds that no vault runs are withdrawn, now or with the next update. */
+ *  3. The builds that the approval has replaced end (closing.h). */
 #include "platform/platform.h"
+#include "private/closing.h"
 #include "private/customers.h"
-#include "tools/constellation/constellation.h"
+#include "private/upgrade.h"
+#include "tools/constellation/closing.h"
 #include "tools/cli/input.h"
 #include "tools/constellation/others.h"
 
@@ -33,7 +35,7 @@ struct update {
     struct sight sight[MEMBERS_MAX];
     bool named[MEMBERS_MAX];
     size_t serving, locked;
-    bool owners_checked;
+    bool owners_checked, has_updated_host;
 };
 
 static void update_free(struct update **u)
@@ -123,18 +125,10 @@ static int read_wanted(struct update *u)
     return code;
 }
 
-static bool wants_kind(const struct update *u, const struct kind *kind)
-{
-    for (size_t i = 0; i < u->wanted.n; i++)
-        if (u->wanted.build[i].kind == kind)
-            return true;
-    return false;
-}
-
 static bool runs_wanted(const struct update *u, const struct sight *s)
 {
-    return s->runs.n &&
-           (!wants_kind(u, s->runs.build->kind) || builds_have(&u->wanted, s->runs.build));
+    return s->runs.n && (!builds_have_kind(&u->wanted, s->runs.build->kind) ||
+                         builds_have(&u->wanted, s->runs.build));
 }
 
 /* Whether its host has yet to be updated. */
@@ -164,7 +158,8 @@ static pl_err draft(struct update *u, const struct builds *more)
         e = profiles_with_builds(&profiles, now, all, u->serving == u->c->r.members);
     free(all);
     PL_TRY(e);
-    return roster_set_profiles(u->c, &profiles);
+    PL_TRY(roster_set_profiles(u->c, &profiles));
+    return closing_mark_update(u->c, &profiles, &u->wanted);
 }
 
 static bool roster_accepts_wanted(const struct update *u)
@@ -176,10 +171,29 @@ static bool roster_accepts_wanted(const struct update *u)
     return true;
 }
 
+/* The roster may accept a new build without replacing the old one, as when a new vault brought it.
+ * That approval is not asked for while a vault is away, since its host may have to go back. */
+static bool lacks_mark(const struct update *u)
+{
+    struct pl_bytes marked;
+    if (u->serving != u->c->r.members || !pl_team_is_upgraded(u->c->team.team) ||
+        pl_team_replaced(&marked, u->c->team.team) != PL_OK)
+        return false;
+    for (size_t i = 0; i < u->c->r.members; i++) {
+        const struct build *runs = u->sight[i].runs.build;
+        bool is_marked = !is_due(u, i) || runs_wanted(u, &u->sight[i]);
+        for (size_t k = 0; !is_marked && runs->kind && k < CLAIMS_MAX && runs->kind->claim[k]; k++)
+            is_marked = pl_span_contains(pl_span(marked.p, marked.n), runs->value[k]);
+        if (!is_marked)
+            return true;
+    }
+    return false;
+}
+
 static int accept_builds(struct update *u)
 {
     struct constellation *c = u->c;
-    if (roster_accepts_wanted(u))
+    if (roster_accepts_wanted(u) && !lacks_mark(u))
         return -1;
     if (!u->owners_checked) {
         tool_note(c->t, "warning: the effect on the keys' owners is checked only once all vaults "
@@ -195,21 +209,52 @@ static int accept_builds(struct update *u)
     return tool_team_commit(c->t, &c->team);
 }
 
-static int withdraw_builds(struct update *u)
+static bool is_complete(const struct update *u)
+{
+    bool all = u->serving == u->c->r.members && u->wanted.n;
+    for (size_t i = 0; i < u->c->r.members; i++)
+        all = all && runs_wanted(u, &u->sight[i]);
+    return all;
+}
+
+/* No approval has replaced these builds. They are those of an update that was abandoned, or of a
+ * team that is not upgraded. The quorum is asked only by a command that had nothing else to do. */
+static int withdraw_unused_builds(struct update *u)
 {
     static const struct builds none;
     struct constellation *c = u->c;
-    bool all_done = u->serving == c->r.members && (u->wanted.n || tool_flag(c->t, "close"));
-    for (size_t i = 0; i < c->r.members; i++)
-        all_done = all_done && runs_wanted(u, &u->sight[i]);
-    if (!all_done)
+    const struct builds *kept = u->has_updated_host ? &none : &u->wanted;
+    const bool is_upgraded = pl_team_is_upgraded(c->team.team);
+    bool has_unused = false;
+    pl_err e = closing_finds_unused(&has_unused, c, kept);
+    if (e == PL_OK && !has_unused)
         return -1;
-    c->team.caveat = NULL;
-    c->team.waits = false;
-    const pl_err e = draft(u, &none);
-    return e == PL_OK ? roster_close(c, "the previous build too, until the next update or until "
-                                        "the quorum signs `pleiad constellation update --close`")
-                      : tool_use_fail(c->t, "roster", e);
+    if (e == PL_OK)
+        e = draft(u, kept);
+    if (e == PL_OK && is_upgraded && !u->has_updated_host)
+        return tool_team_commit(c->t, &c->team);
+    if (e == PL_OK)
+        e = closing_commit_alone(c);
+    if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
+        return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
+    if (!is_upgraded)
+        closing_advise_upgrade(c->t);
+    return -1;
+}
+
+/* Other rosters may have come into force while the hosts were updated. */
+static int end_replaced_builds(struct update *u)
+{
+    struct tool *t = u->c->t;
+    constellation_close(&u->c);
+    int code = constellation_open(&u->c, t);
+    if (code >= 0 || u->c->pending)
+        return code;
+    code = closing_end_replaced(u->c);
+    if (code >= 0)
+        return code;
+    look_at_all(u);
+    return is_complete(u) ? withdraw_unused_builds(u) : -1;
 }
 
 /* ---- The hosts ------------------------------------------------------------------------------- */
@@ -332,6 +377,7 @@ static int update_host(struct update *u, size_t i)
         return code;
     const uint64_t epoch = u->sight[i].health.epoch;
     const bool runs = tool_text(u->c->t, "run") != NULL;
+    u->has_updated_host = true;
     losses_tell_restart(u->c, m);
     tool_note(u->c->t, runs ? "updating %s" : "update and reboot the host of %s now, and no other",
               m->endpoint);
@@ -351,8 +397,6 @@ static int update_hosts(struct update *u)
         }
     for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
         code = is_due(u, i) ? update_host(u, i) : -1;
-    if (code < 0)
-        look_at_all(u);
     return code;
 }
 
@@ -382,7 +426,7 @@ static int begin(struct update *u, struct tool *t)
         if (pl_err_code(u->sight[i].health.error) == PL_E_VAULT_RELEASE)
             return tool_fail(t, c->r.member[i].endpoint, u->sight[i].health.error);
     if (u->serving == c->r.members && !tool_nth(t, "build", 0) && !tool_nth(t, "measurement", 0) &&
-        !tool_flag(t, "reboot") && !tool_flag(t, "close") && !tool_flag(t, "unverified"))
+        !tool_flag(t, "reboot") && !tool_flag(t, "unverified"))
         return tool_usage(t, "name the new build with --build or --measurement, or give --reboot");
     return read_wanted(u);
 }
@@ -435,7 +479,7 @@ static int update(bool *out_again, struct tool *t)
     if (code < 0)
         code = update_hosts(u);
     if (code < 0)
-        code = withdraw_builds(u);
+        code = end_replaced_builds(u);
     return code < 0 ? status_print(u->c) : code;
 }
 

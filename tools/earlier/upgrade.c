@@ -3,7 +3,7 @@
 #include "private/inventory.h"
 #include "private/secrets.h"
 #include "private/upgrade.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/closing.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/commands.h"
 
@@ -53,10 +53,14 @@ static void say_what_follows(struct tool *t, const struct tool_team *team)
     name_old_mounts(t, inventory);
 }
 
-static int propose(struct tool *t, struct tool_team *team)
+static int propose(struct constellation *c)
 {
+    struct tool *t = c->t;
+    struct tool_team *team = &c->team;
     const bool had_annex = pl_team_about(team->team)->has_annex;
-    const pl_err e = pl_team_upgrade(team->team);
+    pl_err e = pl_team_upgrade(team->team);
+    if (e == PL_OK)
+        e = closing_draft_upgrade(c);
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);
     say_what_follows(t, team);
@@ -66,20 +70,27 @@ static int propose(struct tool *t, struct tool_team *team)
     return code;
 }
 
+static int report(struct tool *t, const struct tool_team *team)
+{
+    tool_custodians_warn(t, team->team);
+    return tool_team_print(t, team, false);
+}
+
 int tool_team_upgrade(struct tool *t)
 {
+    struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    if (pl_team_is_upgraded(team.team))
+    if (pl_team_is_upgraded(team.team)) {
         tool_note(t, "the team is upgraded already");
-    else
-        code = propose(t, &team);
-    if (code >= 0)
-        return code;
-    tool_custodians_warn(t, team.team);
-    return tool_team_print(t, &team, false);
+        return report(t, &team);
+    }
+    code = constellation_open_to_report(&c, t);
+    if (code < 0)
+        code = propose(c);
+    return code < 0 ? report(t, &c->team) : code;
 }

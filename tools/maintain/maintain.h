@@ -25,6 +25,7 @@ enum step {
     STEP_ARCHIVE,
     STEP_REPLACED,
     STEP_WEBHOOK,
+    STEP_CLOSING,
     STEPS,
 };
 
@@ -79,7 +80,7 @@ struct maintainer {
     struct pl_changes now;
     struct pl_key_changes keys; /* of the vaults in `now` */
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
-    struct chore repair, backup, verify, inventory, requests, webhook;
+    struct chore repair, backup, verify, inventory, requests, webhook, closing;
     struct watch { /* the thread that repairs during a backup */
         pthread_t thread;
         int ended; /* an eventfd, which is written once the backup has ended; -1: no thread */

@@ -6,6 +6,7 @@
 #include "private/repair.h"
 #include "private/requests.h"
 #include "tools/approve/attend.h"
+#include "tools/constellation/closing.h"
 #include "tools/maintain/maintain.h"
 
 #include <poll.h>
@@ -21,6 +22,7 @@ enum {
     LINES_MAX = 50,
     REQUESTS_S = 60,
     ARCHIVE_S = 60,
+    CLOSING_S = 300,
     REQUESTED_KEYS_S = 15 * 60, /* the vaults log each read */
 };
 
@@ -138,6 +140,12 @@ static bool attend_requests(struct maintainer *m)
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
+static bool end_replaced(struct maintainer *m)
+{
+    const pl_err e = closing_attend(m->t) < 0 ? PL_OK : PL_FAIL(CONSTELLATION_PENDING);
+    return maintain_outcome(m, STEP_CLOSING, e, "what the quorum has replaced is still accepted");
+}
+
 static bool announce_requests(struct maintainer *m)
 {
     const pl_err e = tool_announce_requests(m->t, m->use.hsm);
@@ -156,6 +164,7 @@ static void attend_webhook(struct maintainer *m)
 static void start_afresh(struct maintainer *m)
 {
     m->repair = (struct chore){.wanted = true};
+    m->closing = (struct chore){.wanted = true};
     m->inventory = (struct chore){.wanted = true};
     m->backup = (struct chore){.wanted = m->backup.wanted, .pace = m->backup.pace};
     m->archive.chore.retry_ms = 0;
@@ -297,7 +306,9 @@ static void attend_archive(struct maintainer *m)
 
 void maintain_pass(struct maintainer *m)
 {
-    const bool answers = ask_vaults(m);
+    bool answers = ask_vaults(m);
+    if (answers && !m->now.awaiting_restore && attend(m, &m->closing, CLOSING_S, end_replaced))
+        answers = ask_vaults(m);
     if (answers && !m->now.awaiting_restore)
         attend_webhook(m);
     if (answers && !m->now.awaiting_restore && look_after(m))

@@ -14,7 +14,7 @@ static const char *const step_name[STEPS] = {
     [STEP_VAULTS] = "vaults",       [STEP_REPAIR] = "repair",     [STEP_BACKUP] = "backup",
     [STEP_REHEARSAL] = "rehearsal", [STEP_UPLOAD] = "upload",     [STEP_VERIFY] = "verify",
     [STEP_INVENTORY] = "inventory", [STEP_REQUESTS] = "requests", [STEP_ARCHIVE] = "archive",
-    [STEP_REPLACED] = "replaced",   [STEP_WEBHOOK] = "webhook"};
+    [STEP_REPLACED] = "replaced",   [STEP_WEBHOOK] = "webhook",   [STEP_CLOSING] = "closing"};
 
 static void print_json(const struct tool *t, const char *event, pl_err e, const char *text)
 {

@@ -412,29 +412,55 @@ int tool_list_promote(struct tool *t)
 
 /* ---- retire ---------------------------------------------------------------------------------- */
 
-static struct pl_span measurements_of(const struct pl_build *b)
+/* Each is a string, or an array of strings. */
+static bool share_value(struct pl_span a, struct pl_span b)
 {
-    return b->profile.n ? pl_json_member(tool_span(b->profile), "measurements") : PL_LIT("");
+    struct pl_span value;
+    struct pl_json j;
+    if (a.p[0] != '[')
+        return memmem(b.p, b.n, a.p, a.n) != NULL;
+    pl_json_init(&j, a);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
+        if (memmem(b.p, b.n, value.p, value.n))
+            return true;
+    return false;
 }
 
-/* A retirement goes by the digest of the whole profile. */
-static void warn_of_twins(const struct list *l, const struct pl_build *b)
+/* Whether one program could pass both profiles. One that trusts a signer lists no measurement. */
+static bool may_overlap(struct pl_span a, struct pl_span b)
 {
-    const struct pl_span own = measurements_of(b);
+    char claim[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, values;
+    struct pl_json j;
+    if (!pl_span_eq(pl_json_member(a, "tee"), pl_json_member(b, "tee")))
+        return false;
+    pl_json_at(&j, a, "measurements");
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        (void)snprintf(claim, sizeof(claim), "%.*s", (int)key.n, (const char *)key.p);
+        const struct pl_span others = pl_json_member(pl_json_member(b, "measurements"), claim);
+        if (pl_json_raw(&j, &values) && others.n && !share_value(values, others))
+            return false;
+    }
+    return true;
+}
+
+/* A retirement goes by the digest of the whole profile. Retiring the other profile unasked could
+ * stop the builds that replace this one. */
+static const struct pl_build *find_twin(const struct list *l, const struct pl_build *b)
+{
     const struct pl_build *other;
-    for (size_t i = 0; own.n && (other = pl_builds_at(l->builds, i)); i++)
+    const bool names_program =
+        b->profile.n && pl_json_member(tool_span(b->profile), "measurements").n;
+    for (size_t i = 0; names_program && (other = pl_builds_at(l->builds, i)); i++)
         if (other != b && other->state == PL_BUILD_LISTED &&
-            pl_span_eq(own, measurements_of(other)))
-            tool_note(l->t,
-                      "WARNING: %s has the same measurements, and admits this program until you "
-                      "retire it too",
-                      other->name);
+            may_overlap(tool_span(b->profile), tool_span(other->profile)))
+            return other;
+    return NULL;
 }
 
 static int confirm_retirement(const struct list *l, const struct pl_build *b)
 {
     char question[256];
-    warn_of_twins(l, b);
     if (pl_builds_has_older_template(l->builds, b->application))
         tool_note(l->t,
                   "WARNING: keys from an earlier template of %s lack the later builds, and may be "
@@ -474,6 +500,14 @@ int tool_list_retire(struct tool *t)
     if (*pl_hsm_detail())
         tool_note(t, "%s", pl_hsm_detail());
     tool_team_warn_of_repairers(t, NULL);
+    const struct pl_build *twin = find_twin(&l, b);
+    if (twin) {
+        tool_fail_as(t, b->name, PL_FAIL(KEYS_SOME),
+                     "the profile is retired, but %s admits the same program; to stop that "
+                     "program, retire %s too",
+                     twin->name, twin->name);
+        return TOOL_REFUSED;
+    }
     if (t->json)
         return finish_as_json(&l, PL_BUILDS_IN_FORCE);
     printf("%s is retired from all keys, disks and secrets of %s\n", b->name, b->application);

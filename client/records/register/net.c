@@ -7,6 +7,7 @@
 #include "client/records/register/pins.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
+#include "policy/team/closing.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -166,6 +167,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     for (; reg->n < roster->m.vaults.n; reg->n++)
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
     PL_TRY(pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app)));
+    pl_chain_fence(&reg->by.serial, reg->by.roster, &anchor->list->chain);
     reg->as = pl_acting_now();
     return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;
 }

@@ -1,5 +1,5 @@
 /* Which roster may follow which. */
-#include "policy/team/roster.h"
+#include "policy/team/closing.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -81,6 +81,12 @@ pl_err pl_roster_descends(const struct pl_roster *now, const struct pl_roster *n
     return PL_OK;
 }
 
+static bool has_both_quorums(const struct pl_roster *now, const struct pl_roster *next)
+{
+    return pl_roster_is_quorum(now, pl_roster_signers(next, now)) &&
+           pl_roster_is_quorum(next, pl_roster_signers(next, next));
+}
+
 pl_err pl_roster_follows(const struct pl_roster *now, const struct pl_roster *next)
 {
     if (!now) {
@@ -88,9 +94,7 @@ pl_err pl_roster_follows(const struct pl_roster *now, const struct pl_roster *ne
         return PL_OK;
     }
     PL_TRY(pl_roster_descends(now, next));
-    PL_REQUIRE(pl_roster_is_quorum(now, pl_roster_signers(next, now)) &&
-                   pl_roster_is_quorum(next, pl_roster_signers(next, next)),
-               ROSTER_QUORUM);
+    PL_REQUIRE(has_both_quorums(now, next) || pl_roster_closes(now, next), ROSTER_QUORUM);
     return PL_OK;
 }
 
@@ -117,11 +121,25 @@ pl_err pl_chain_reserve(struct pl_chain *chain)
     return PL_OK;
 }
 
+/* Returns whether `r` takes the place of the closing rosters at the chain's end. The quorum's next
+ * roster need not know of them, or one signer could block their own removal by a fork. */
+static bool overrides_closings(const struct pl_chain *chain, const struct pl_roster *r)
+{
+    const size_t decided = pl_chain_decided(chain);
+    if (decided == chain->n || r->m.serial < pl_chain_head(chain)->m.serial)
+        return false;
+    const struct pl_roster *last = chain->roster[decided - 1];
+    return pl_roster_descends(last, r) == PL_OK && has_both_quorums(last, r);
+}
+
 /* A head that is no basis stays only if the new roster could not be verified without it. */
 void pl_chain_append(struct pl_chain *chain, struct pl_roster *r)
 {
-    struct pl_roster *head = pl_chain_head(chain);
+    const size_t kept = overrides_closings(chain, r) ? pl_chain_decided(chain) : chain->n;
     r->refs++;
+    while (chain->n > kept)
+        pl_roster_put(chain->roster[--chain->n]);
+    struct pl_roster *head = pl_chain_head(chain);
     if (chain->n > 1 && !head->m.new_basis &&
         pl_roster_follows(chain->roster[chain->n - 2], r) == PL_OK) {
         pl_roster_put(head);
@@ -136,11 +154,15 @@ pl_err pl_chain_check(bool *out_new, const struct pl_chain *chain, const struct 
     const size_t at = pl_chain_from(chain, r->m.serial);
     const struct pl_roster *twin =
         at < chain->n && chain->roster[at]->m.serial == r->m.serial ? chain->roster[at] : NULL;
-    *out_new = !twin;
+    const bool is_same = twin && memcmp(twin->sha256, r->sha256, sizeof(r->sha256)) == 0;
+    const bool overrides = !is_same && overrides_closings(chain, r);
+    *out_new = !twin || overrides;
+    if (overrides)
+        return PL_OK;
     if (!twin)
         return pl_roster_follows(head, r);
     PL_REQUIRE(memcmp(twin->team, r->team, sizeof(r->team)) == 0, ROSTER_TEAM);
-    PL_REQUIRE(memcmp(twin->sha256, r->sha256, sizeof(r->sha256)) == 0, ROSTER_FORK);
+    PL_REQUIRE(is_same, ROSTER_FORK);
     PL_REQUIRE(twin == head, ROSTER_STALE);
     return PL_OK;
 }

@@ -3,6 +3,7 @@
 #include "vault/team/team.h"
 #include "base/enc.h"
 #include "policy/team/annex.h"
+#include "policy/team/closing.h"
 #include "policy/backup/unlock.h"
 #include "vault/customer.h"
 #include "vault/team/application.h"
@@ -61,6 +62,8 @@ pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const stru
     for (size_t i = v->rosters.n; i-- > 0;) /* a released client sends no annex */
         PL_TRY(pl_annex_inherit(r, c, v->rosters.roster[i], PL_PART_LOGINS));
     PL_TRY(pl_annex_follows(pl_chain_head(&v->rosters), r, NULL));
+    if (v->rosters.n && !pl_roster_is_quorum(r, pl_roster_signers(r, r)))
+        PL_TRY(pl_closing_check(pl_chain_head(&v->rosters), r));
     PL_TRY(pl_chain_reserve(&v->rosters));
     PL_TRY(write_roster(v, log, r, now));
     pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, v->applied - 1);
@@ -237,6 +240,16 @@ pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
+/* A removed vault gets no further restrictions, so its copies count only while its removal is under
+ * way. Vaults that do not witness each other have no such period. */
+static bool may_vouch(const struct pl_turn *t, const struct pl_env *env, const uint8_t *vault_id)
+{
+    if (pl_roster_vault(t->roster, vault_id))
+        return true;
+    return pl_roster_succeeds(t->roster, vault_id, env->self->vault_id) &&
+           (!vouching(t, env) || pl_roster_accepts_former_config(t->roster));
+}
+
 static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m)
 {
@@ -245,9 +258,7 @@ static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(m->has_voucher, PARCEL);
     PL_TRY(pl_api_read_voucher(&voucher, &in));
     pl_arrival_vouched(t, voucher.vault_id);
-    PL_REQUIRE(pl_roster_vault(t->roster, voucher.vault_id) ||
-                   pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
-               PARCEL);
+    PL_REQUIRE(may_vouch(t, env, voucher.vault_id), PARCEL);
     if (!voucher.has_provenance)
         memset(voucher.provenance, 0, sizeof(voucher.provenance));
     PL_TRY(

@@ -147,9 +147,8 @@ def retirement():
     refused('and the next roster drops it from the list', app.read(1, 'cookie'), 'denied')
     strict = write('strict.profile', json.dumps({**json.loads(read(app.profile(2))), 'min_svn': 0}))
     team.does('ann', 'profile', 'promote', '--app', 'shop', '--name', 'twin', strict, '--yes', *team.quorum())
-    said_then = works('version 2 is retired', app.retire(2))
-    ok('with a warning of its twin', 'twin has the same measurements' in said_then, said_then)
-    works('which is retired too', app.profile_command('cy', 'retire', '--yes', 'twin'))
+    refused('a retirement fails while another profile admits the program', app.retire(2), 'retire twin too')
+    works('and that is retired next', app.profile_command('cy', 'retire', '--yes', 'twin'))
     ok('the last build is retired with a warning', 'this is the last build' in works('version 3', app.retire(3)))
 
 

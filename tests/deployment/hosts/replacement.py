@@ -132,8 +132,7 @@ def separate_operator():
     ok("a host is enrolled by hand, and Ben's authority returns", done.returncode == 0 and
        authority('ben') in profiles() and 'serves no more' in said(done), said(done), profiles())
     FOUR[3] = 'spare'
-    does('ben', 'constellation', 'resume', '--close', '--sign-with', 'cy.pem')
-    ok("closing the change drops the retired host's TPM", lists('.', 'ben', 'cy'), old, profiles())
+    ok("the same approval drops the retired host's TPM", lists('.', 'ben', 'cy'), old, profiles())
 
 
 def refusals(host):

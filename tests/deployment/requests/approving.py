@@ -307,8 +307,6 @@ def update():
         time.sleep(0.5)
     ok('the waiting command updates every host', ann.ends() == 0 and {host.build for host in team.hosts} == {build},
        ann.screen)
-    works('withdrawing the previous build waits too',
-          approve(team, 'cy', ask(team, 'ann', 'constellation', 'update', '--close')))
     works('all is well', team.at('ben', 'status'))
 
 

@@ -1,7 +1,7 @@
 # Updates in place, with the real programs.
 unlock_env = custody_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'SIMD': simd.full_path()}
 foreach name, how : {'peers': ['peers.py', [], []], 'peers_long': ['peers.py', ['--long'], []],
-                     'consent': ['consent.py', [], ['plain']]}
+                     'closing': ['closing.py', [], []], 'consent': ['consent.py', [], ['plain']]}
   test('unlock_' + name, name == 'consent' ? simulated : unsimulated, args: [files(how[0]), how[1]], env: unlock_env,
     suite: ['e2e'] + how[2], depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
 endforeach

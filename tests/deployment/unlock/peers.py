@@ -62,9 +62,7 @@ def planned():
     ok('no call has failed', application.goes_on() and application.end(), application.failures[:3])
     ok('no descriptor or anchor has changed', contents('.pleiad/keys/*.key', '.pleiad/anchor.json') == before)
     keys_work('afterwards')
-    ok('the previous builds stay until the quorum withdraws them', old < accepted())
-    done = update('--close')
-    ok('which --close asks for', done.returncode == 0 and len(accepted()) == 2 and not old & accepted(), said(done))
+    ok('one administrator has ended the previous builds', len(accepted()) == 2 and not old & accepted(), said(done))
     if joint:
         joint.is_healthy('threshold keys are the same too')
         joint.rotate()

@@ -6,12 +6,11 @@ from harness.reference import Reference, end, ok, play, read, until, write
 
 
 def request_update(team, build):
-    """Returns the request, and the vault profile in it."""
+    """Returns the request, and its vault profile for that build."""
     file = team.new_name('request')
     team.does('ann', 'constellation', 'update', '--measurement', build, '--out', file)
     request = json.loads(read(file))
-    profile, = request['next']['roster']['vault_profiles']
-    assert build in profile['measurements']['mrenclave']
+    profile, = [p for p in request['next']['roster']['vault_profiles'] if build in p['measurements']['mrenclave']]
     return request, profile
 
 
@@ -32,9 +31,10 @@ def test():
     _, profile = request_update(team, 'cd' * 32)
     ok('a new build does not inherit debug mode', 'debug' not in profile and profile['platforms'] == machines, profile)
     team.hosts[0].kill()
-    _, profile = request_update(team, 'ef' * 32)
-    ok('nothing is withdrawn that a silent vault may need', profile.get('debug') and profile['platforms'] == machines,
-       profile)
+    request, profile = request_update(team, 'ef' * 32)
+    ok('nor does it while a vault is silent', 'debug' not in profile and profile['platforms'] == machines, profile)
+    old = request['next']['roster']['vault_profiles'][0]
+    ok('that vault keeps what it may need for its own build', old.get('debug') and old['platforms'] == machines, old)
 
 
 play(test, end)

@@ -95,9 +95,7 @@ def replace(operator, four):
     ok("the setting from the other desk stays", config("ben")["limits"] == {"log_days": 90}, config("ben"))
     ok("the new vault is the successor", roster("ben")["successors"] == [{"from": four[0].id, "to": new.id}])
     usable("no key is frozen")
-    ok("the previous configuration is still accepted", len(accepted_configurations("ben")) == 2)
-    agree("home", "ben", "resume", "--close")
-    ok("until the quorum closes the change", accepted_configurations() == {roster()["config"]})
+    ok("one administrator has ended the previous configuration", accepted_configurations() == {roster()["config"]})
     return members
 
 

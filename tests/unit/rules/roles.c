@@ -236,6 +236,7 @@ TEST(a_parcel_needs_a_role_and_a_listed_vaults_voucher)
     ROW(PARCEL, unlist(PEER));
     ROW(PARCEL, unlist(PEER), succeeds(PEER, THIRD));
     ROW(OK, unlist(PEER), succeeds(PEER, SELF));
+    ROW(PARCEL, follow_generations(), vouched_by(PEER), unlist(PEER), succeeds(PEER, SELF));
     ROW(PARCEL, follow_generations());
     ROW(OK, follow_generations(), vouched_by(PEER));
     ROW(GENERATION_AWAITED, follow_generations(), vouched_by(PEER), peer_line.verified = false);

@@ -3,6 +3,7 @@
 
 #include "client/team/state.h"
 #include "policy/team/annex.h"
+#include "policy/team/closing.h"
 
 #include "team_world.h"
 
@@ -182,6 +183,85 @@ TEST(a_chain_takes_no_rival_and_no_earlier_roster)
     MUST(pl_chain_extend(&rival, roster_after(first, SPEC("eve=", .signers = "12"))));
     CHECK_ERR(pl_chain_check(&is_new, chain, pl_chain_head(&rival)), ROSTER_FORK);
     CHECK_ERR(pl_chains_agree(chain, &rival), ROSTER_FORK);
+}
+
+#define Q(byte) "'" HEX(byte) "'"
+#define PROFILE(builds, configs, more) \
+    "'vault_profiles':[{'tee':'sim-sgx','roots':[" Q("aa") "],'platforms':'any'," more \
+    "'measurements':{'mrenclave':[" builds "]},'config_root':[" configs "]}]"
+#define CHANGE(builds, configs, more) \
+    SAME_BASIS ",'config':" Q("cc") "," PROFILE(builds, configs, more)
+#define OLD      Q("01")
+#define NEW      Q("02")
+#define UPDATING CHANGE(OLD "," NEW, Q("cc"), "")
+#define UPDATED  CHANGE(NEW, Q("cc"), "")
+#define REPLACED "'replaced_builds':[" OLD "]"
+
+/* By default the roster in force is UPDATING and marks REPLACED, and Ann closes it with UPDATED. */
+static const struct row closings[] = {
+    {"an administrator", .next.signers = "2"},
+    {"a maintainer", .next.signers = "6"},
+    {"the previous configuration", .now.fields = CHANGE(NEW, Q("cc") "," Q("bb"), "")},
+    {"debug mode", .now.fields = CHANGE(NEW, Q("cc"), "'debug':true,")},
+    {"members in other roles", PL_E_ROSTER_QUORUM, .next.signers = "45"},
+    {"the new build", PL_E_ROSTER_QUORUM, .next.fields = CHANGE(OLD, Q("cc"), "")},
+    {"a build that is not marked", PL_E_ROSTER_QUORUM, .now.annex = ""},
+    {"a team that is not upgraded", PL_E_ROSTER_QUORUM,
+     .now.annex = REPLACED ",'safe_defaults':null"},
+    {"the new configuration", PL_E_ROSTER_QUORUM,
+     .now.fields = CHANGE(NEW, Q("cc") "," Q("bb"), ""), .next.fields = CHANGE(NEW, Q("bb"), "")},
+    {"no change", PL_E_ROSTER_QUORUM, .next.fields = UPDATING},
+    {"a further build", PL_E_ROSTER_QUORUM, .next.fields = CHANGE(NEW "," Q("03"), Q("cc"), "")},
+    {"a further configuration", PL_E_ROSTER_QUORUM,
+     .next.fields = CHANGE(NEW, Q("cc") "," Q("bb"), "")},
+    {"a further term", PL_E_ROSTER_QUORUM, .next.fields = CHANGE(NEW, Q("cc"), "'debug':true,")},
+    {"a dropped term", PL_E_ROSTER_QUORUM,
+     .now.fields = CHANGE(OLD "," NEW, Q("cc"), "'tcb':['UpToDate'],")},
+    {"another member", PL_E_ROSTER_QUORUM, .next.people = "eve="},
+    {"other vaults", PL_E_ROSTER_QUORUM, .next.vaults = "012"},
+    {"another annex", PL_E_ROSTER_QUORUM, .next.annex = ""},
+    {"another setting", PL_E_ROSTER_QUORUM, .next.fields = UPDATED ",'replicas':2"},
+    {"a further field", PL_E_ROSTER_QUORUM, .next.fields = UPDATED ",'threshold':2"},
+    {"a skipped serial", PL_E_ROSTER_QUORUM, .next.fields = UPDATED ",'serial':7"},
+    {"a new basis", PL_E_ROSTER_QUORUM,
+     .next.fields = "'config':" Q("cc") "," PROFILE(NEW, Q("cc"), "")},
+};
+
+TEST(one_signer_withdraws_only_what_the_quorum_has_replaced)
+{
+    for (EACH_ROW(row, closings)) {
+        struct roster_spec now = row->now, next = row->next;
+        now.fields = text_or(now.fields, UPDATING);
+        now.annex = text_or(now.annex, REPLACED);
+        next.fields = text_or(next.fields, UPDATED);
+        next.annex = text_or(next.annex, now.annex);
+        next.signers = text_or(next.signers, "1");
+        world_start(NULL, now);
+        const struct pl_roster *closing = roster_after(world.now, next);
+        const pl_err e = pl_roster_follows(world.now, closing);
+        CHECK_CODE(row, e == PL_OK ? pl_closing_check(world.now, closing) : e);
+    }
+}
+
+TEST(a_closing_roster_ends_no_ballot_and_yields_to_the_quorum)
+{
+    struct pl_chain chain PL_CLEANUP(pl_chain_free) = {};
+    uint8_t sha256[32];
+    uint64_t serial = 0;
+    world_start(NULL, SPEC(.fields = UPDATING, .annex = REPLACED, .signers = "12"));
+    MUST(pl_chain_copy(&chain, &world.team.anchor->list->chain));
+    struct pl_roster *closing =
+        roster_after(world.now, SPEC(.fields = UPDATED, .annex = REPLACED, .signers = "1"));
+    CHECK_OK(pl_chain_extend(&chain, closing));
+    pl_chain_fence(&serial, sha256, &chain);
+    CHECK(serial == SERIAL && memcmp(sha256, world.now->sha256, sizeof(sha256)) == 0);
+
+    CHECK_ERR(pl_chain_extend(&chain, roster_after(world.now, SPEC("ann=", .signers = "2"))),
+              ROSTER_FORK);
+    struct pl_roster *removal = roster_after(world.now, SPEC("ann=", .signers = "23"));
+    CHECK_OK(pl_chain_extend(&chain, removal));
+    CHECK(pl_chain_head(&chain) == removal && chain.roster[chain.n - 2] == world.now);
+    CHECK_ERR(pl_chain_extend(&chain, closing), ROSTER_FORK);
 }
 
 #define NAMES_ANNEX "{'name':'pleiad.annex','sha256':" OTHER "}"

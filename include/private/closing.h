@@ -1,0 +1,19 @@
+/* Ending the vault builds and the configuration that a team's quorum has replaced; see
+ * core/policy/team/closing.h. */
+#ifndef PL_PRIVATE_CLOSING_H
+#define PL_PRIVATE_CLOSING_H
+
+#include "private/team.h"
+
+/* Sets *out to the JSON array of the measurements that the roster marks as replaced. It is empty if
+ * there are none, and borrows from the roster. ROSTER_ANNEX. */
+[[nodiscard]] pl_err pl_team_replaced(struct pl_bytes *out, const struct pl_team *team);
+/* Has the next roster mark these instead, which needs a team that is or will then be upgraded. */
+[[nodiscard]] pl_err pl_team_mark_replaced(struct pl_team *team, struct pl_bytes array);
+/* Signs the closing roster that has these canonical profiles, and brings it into force. TEAM_ROLE
+ * if the key is neither an administrator's nor a maintainer's, or is a quorum by itself.
+ * ROSTER_QUORUM if only the quorum may make this change, and the errors of pl_team_apply(). */
+[[nodiscard]] pl_err pl_team_end_replaced(struct pl_team *team, const char *const *profile,
+                                          size_t profiles, const struct pl_signing_key *key);
+
+#endif
