@@ -228,7 +228,6 @@ void pl_approval_close(struct pl_approval *a)
         return;
     content_free(a->content);
     pl_roster_put(a->team);
-    pl_wr_free(&a->readmissions);
     pl_wr_free(&a->later_holds);
     pl_wr_free(&a->accepted_holds);
     pl_crypto_free(a->crypto);

@@ -20,7 +20,6 @@ struct pl_approval {
     struct pl_crypto *crypto;
     struct pl_approval_content *content;
     struct pl_roster *team;      /* its own copy of the roster in force; NULL: not known */
-    struct pl_wr readmissions;   /* a warning for each withdrawn key that its roster accepts */
     struct pl_wr later_holds;    /* see pl_team_find_later_holds() */
     struct pl_wr accepted_holds; /* the ids of those that the reader has agreed to end */
     enum pl_later_fate later_fate;
@@ -33,10 +32,6 @@ PL_CHECKED pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_
 /* The version below which the request makes a key unusable: UINT32_MAX for all versions, and 0 for
  * none. */
 uint32_t pl_approval_ends_versions_below(const struct pl_approval *a);
-/* After pl_approval_use_roster(), finds the keys that the request readmits, and has the folder
- * remember those that it withdraws. */
-PL_CHECKED pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *chain,
-                                          const char *folder);
 /* Adds the requester's own signed statement to a request for a key that nobody has signed yet. */
 PL_CHECKED pl_err pl_approval_sign_as_requester(struct pl_approval *a,
                                                 const struct pl_signing_key *key);

@@ -7,6 +7,8 @@
 #include "client/vault_list/team.h"
 #include "policy/team/annex.h"
 #include "policy/team/closing.h"
+#include "policy/team/withdrawn.h"
+#include "private/agent_policies.h"
 #include "policy/backup/backup.h"
 #include "policy/team/builds.h"
 #include "policy/change.h"
@@ -67,16 +69,15 @@ static void note_member(const struct page *p, const struct pl_api_team_member *w
 static void tell_newcomer(const struct page *p, const char *name)
 {
     const struct pl_roster_member *who = pl_roster_named(p->is, pl_span_str(name));
-    const char *role = role_text(p->is, name);
-    if (is_new_agent(p, pl_span_str(name)))
-        role = pl_roster_in_group(p->is, who, PL_LIT(PL_GROUP_AGENTS))
-                   ? "an agent that shares ALL keys and secrets of the other agents"
-                   : "an agent that creates keys of its own";
-    if (pl_member_maintains(who))
-        pl_display_line(p->w, "Add %s as %s.", name, role);
+    const char *owner =
+        is_new_agent(p, pl_span_str(name)) ? pl_roster_keys_owner(p->is, who) : NULL;
+    if (owner && strcmp(owner, name) != 0)
+        pl_display_line(p->w,
+                        "Add %s as an agent that shares ALL keys and secrets of the group %s.",
+                        name, owner);
     else
-        pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.", name,
-                        role);
+        pl_display_line(p->w, "Add %s as %s.", name,
+                        owner ? "an agent that creates keys of its own" : role_text(p->is, name));
 }
 
 static void tell_member(const struct page *p, const struct pl_api_team_member *is)
@@ -124,8 +125,8 @@ static bool is_implied(const struct page *p, const char *group, struct pl_span n
         return !who;
     if (strcmp(group, PL_GROUP_MAINTAINERS) == 0)
         return pl_member_maintains(who) && !pl_member_maintains(pl_roster_named(p->was, name));
-    return is_new_agent(p, name) && pl_roster_in_group(p->is, who, PL_LIT(PL_GROUP_AGENTS)) &&
-           (strcmp(group, PL_GROUP_AGENTS) == 0 || strcmp(group, "agents") == 0);
+    return is_new_agent(p, name) && (strcmp(group, PL_GROUP_AGENTS) == 0 ||
+                                     strcmp(group, pl_roster_keys_owner(p->is, who)) == 0);
 }
 
 static void tell_group_itself(const struct page *p, const char *name, bool adds)
@@ -469,6 +470,7 @@ static void tell_annex(const struct page *p)
                                        ("/" PL_ANNEX_NUMBERED),
                                        ("/" PL_ANNEX_SAFE),
                                        ("/" PL_ANNEX_REPLACED),
+                                       ("/" PL_ANNEX_WITHDRAWN),
                                        ("/" PL_ANNEX_CUSTOMERS),
                                        NULL};
     const bool tells_holds =

@@ -2,106 +2,9 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
 #include "client/holds/holds.h"
-#include "client/vault_list/agents.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-
-#define WITHDRAWN "/withdrawn"
-
-/* ---- Keys that return ------------------------------------------------------------------------ */
-
-struct key {
-    uint8_t sha256[32];
-    char path[PL_HSM_PATH_SIZE]; /* where the folder keeps a roster that had it */
-};
-
-static pl_err identify(struct key *out, struct pl_crypto *c, const char *folder,
-                       struct pl_span spki)
-{
-    char name[96];
-    PL_TRY(pl_sha256_one(c, out->sha256, spki));
-    (void)snprintf(name, sizeof(name), WITHDRAWN "/%s.json", pl_hex32(out->sha256).text);
-    return pl_hsm_join(out->path, folder, name);
-}
-
-/* Keeps the present roster for each key that the request withdraws, because a chain omits most
- * rosters. A folder that cannot be written is no error. */
-static pl_err keep_withdrawn(const struct pl_approval *a, const char *folder)
-{
-    const struct pl_roster *now = a->team;
-    char directory[PL_HSM_PATH_SIZE];
-    struct key key;
-    PL_TRY(pl_hsm_join(directory, folder, WITHDRAWN));
-    for (size_t i = 0; i < now->m.members.n; i++) {
-        if (!now->m.members.v[i].has_key)
-            continue;
-        PL_TRY(identify(&key, a->crypto, folder, now->m.members.v[i].key));
-        if (pl_roster_by_key(a->content->roster.next, key.sha256) || pl_file_there(key.path))
-            continue;
-        (void)mkdir(directory, 0700);
-        (void)!pl_file_write(key.path, now->text, 0644, PL_FILE_REPLACE);
-    }
-    return PL_OK;
-}
-
-/* Returns whether the earlier roster has the key. */
-static bool note_if_listed(struct pl_wr *w, const struct pl_roster *earlier, const struct key *key)
-{
-    const struct pl_roster_member *who = pl_roster_by_key(earlier, key->sha256);
-    if (who)
-        pl_display_line(w,
-                        "WARNING: this READMITS THE WITHDRAWN KEY %.16s, which %s had in roster "
-                        "%llu. If it was stolen, the thief gets access again.",
-                        pl_hex32(key->sha256).text, who->name,
-                        (unsigned long long)earlier->m.serial);
-    return who != NULL;
-}
-
-static void note_if_withdrawn(struct pl_approval *a, const struct pl_chain *chain,
-                              const struct key *key)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
-    struct pl_roster *kept PL_CLEANUP(pl_roster_cleanup) = NULL;
-    bool found = pl_file_read(&text, key->path, PL_ROSTER_BYTES) == PL_OK &&
-                 pl_roster_load(&kept, a->crypto, pl_wr_span(&text), NULL) == PL_OK &&
-                 note_if_listed(&a->readmissions, kept, key);
-    for (size_t i = chain->n; !found && i > 0; i--)
-        found = note_if_listed(&a->readmissions, chain->roster[i - 1], key);
-}
-
-pl_err pl_approval_use_history(struct pl_approval *a, const struct pl_chain *chain,
-                               const char *folder)
-{
-    const struct pl_roster *next = a->content->roster.next;
-    struct key key;
-    if (!next)
-        return PL_OK;
-    pl_wr_free(&a->readmissions);
-    a->readmissions = pl_wr_heap(PL_ROSTER_WARNINGS_BYTES);
-    for (size_t i = 0; i < next->m.members.n; i++) {
-        if (!next->m.members.v[i].has_key)
-            continue;
-        PL_TRY(identify(&key, a->crypto, folder, next->m.members.v[i].key));
-        if (!pl_roster_by_key(a->team, key.sha256))
-            note_if_withdrawn(a, chain, &key);
-    }
-    PL_TRY(pl_wr_end(&a->readmissions));
-    return keep_withdrawn(a, folder);
-}
-
-/* The policies of an agent with keys of its own outlast it, and name it only by its name. */
-static void warn_of_heirs(struct pl_wr *w, const struct pl_roster_request *r)
-{
-    for (size_t i = 0; r->current && i < r->next->m.members.n; i++) {
-        const char *name = r->next->member[i].name;
-        if (!pl_roster_named(r->current, pl_span_str(name)) &&
-            pl_roster_has_own_policies(r->current, name))
-            pl_display_line(
-                w, "WARNING: %s gets ALL KEYS AND SECRETS of the former agent of that name.", name);
-    }
-}
 
 /* ---- No administrator to spare --------------------------------------------------------------- */
 
@@ -220,11 +123,6 @@ void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request, co
 {
     if (!request->content->roster.next)
         return;
-    if (request->readmissions.n) {
-        pl_wr_str(out, out->n ? "\n" : "");
-        pl_wr_bytes(out, pl_wr_span(&request->readmissions));
-    }
-    warn_of_heirs(out, &request->content->roster);
     warn_of_no_spare(out, &request->content->roster);
     warn_of_later_holds(out, request);
     warn_of_absent(out, &request->content->roster, reader);

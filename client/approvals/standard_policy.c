@@ -320,8 +320,22 @@ static void tell_definitions(const struct page *p, const struct pl_policy *polic
     }
 }
 
-/* Whether the only user is an application or an agent that the same request adds. The intention to
- * add that user includes its standard policy. */
+static bool is_new_group_of_agents(const struct page *p, struct pl_span group)
+{
+    size_t agents = 0;
+    for (size_t i = 0; i < p->is->m.members.n; i++) {
+        const struct pl_roster_member *who = &p->is->member[i];
+        if (!pl_roster_in_group(p->is, who, group))
+            continue;
+        if (!pl_roster_is_agent(p->is, who) || pl_roster_named(p->was, pl_span_str(who->name)))
+            return false;
+        agents++;
+    }
+    return agents > 0 && !pl_roster_has_group(p->was, group);
+}
+
+/* Whether the only user is an application, an agent or a group of agents that the same request
+ * adds. The intention to add that user includes its standard policy. */
 static bool is_for_newcomer(const struct page *p, const struct match *m, uint64_t set)
 {
     const struct pl_listed_build *builds;
@@ -332,9 +346,11 @@ static bool is_for_newcomer(const struct page *p, const struct match *m, uint64_
     if (application)
         return !pl_roster_builds(&builds, p->was, application) &&
                pl_roster_builds(&builds, p->is, application);
-    if (!m->kind->is_for_agents || who->kind != PL_KIND_MEMBER || !pl_principal_is_of(who, p->is))
+    if (!m->kind->is_for_agents || who->kind == PL_KIND_TEAM || !pl_principal_is_of(who, p->is))
         return false;
     const struct pl_span name = pl_principal_team_name(m->standard, who);
+    if (who->kind == PL_KIND_TEAM_GROUP)
+        return is_new_group_of_agents(p, name);
     const struct pl_roster_member *agent = pl_roster_named(p->is, name);
     return agent && pl_roster_is_agent(p->is, agent) && !pl_roster_named(p->was, name);
 }

@@ -302,8 +302,8 @@ static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
     if (!q.accepted && pl_err_code(failure) == PL_E_DENIED)
         return pl_lost_explain_key(
             pl_hsm_explain(failure,
-                           "you may not use the KV key %s, or it no longer exists; an agent that "
-                           "was added with --own-keys shares no secret with other agents",
+                           "you may not use the KV key %s, or it no longer exists; agents share "
+                           "secrets only within a group",
                            key->name),
             key);
     if (!q.accepted)

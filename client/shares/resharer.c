@@ -2,6 +2,7 @@
 #include "client/holds/holds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
+#include "policy/team/agents.h"
 #include "policy/team/builds.h"
 
 #include <string.h>
@@ -11,8 +12,7 @@ void pl_repair_terms_set_maker(struct pl_repair_terms *t, const struct pl_roster
 {
     const struct pl_roster_member *who = pl_roster_named(roster, pl_span_str(maker));
     t->maker = maker;
-    t->maker_is_agents = who && who->role == PL_API_ROLE_CREATOR &&
-                         pl_roster_in_group(roster, who, PL_LIT(PL_GROUP_AGENTS));
+    t->makers_group = pl_roster_agents_group(roster, who);
 }
 
 /* ---- Principals ------------------------------------------------------------------------------ */
@@ -105,7 +105,7 @@ static bool is_maker(const struct pl_repair_terms *t, const struct pl_roster_mem
     if (!pl_member_creates(member))
         return false;
     return strcmp(member->name, t->maker) == 0 ||
-           (t->maker_is_agents && pl_roster_in_group(t->roster, member, PL_LIT(PL_GROUP_AGENTS)));
+           (t->makers_group && pl_roster_in_group(t->roster, member, pl_span_str(t->makers_group)));
 }
 
 const char *pl_find_resharer(const struct pl_repair_terms *t)

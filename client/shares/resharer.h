@@ -23,12 +23,12 @@ struct pl_repair_terms {
 
     /* The rest is about a split secret. */
     bool takes_cards, unlinkable, is_frozen;
-    bool is_value;        /* of a KV secret in the old format */
-    const char *maker;    /* the member who may write its record beside the administrators, or "" */
-    bool maker_is_agents; /* all agents that share their keys count as that member */
-    bool is_users;        /* its user or its application can reshare it, if they may read it */
+    bool is_value;     /* of a KV secret in the old format */
+    const char *maker; /* the member who may write its record beside the administrators, or "" */
+    const char *makers_group; /* whose agents count as that member, or NULL */
+    bool is_users;            /* its user or its application can reshare it, if they may read it */
 };
-/* Sets `maker` and `maker_is_agents` from the roster under which this member has that role. */
+/* Sets `maker` and `makers_group` from the roster under which this member has that role. */
 void pl_repair_terms_set_maker(struct pl_repair_terms *t, const struct pl_roster *roster,
                                const char *maker);
 

@@ -32,9 +32,15 @@ static const char *agents_policy_at(const struct pl_roster *r, size_t i)
     return counts ? p->name : NULL;
 }
 
-bool pl_team_has_own_policies(const struct pl_team *team, const char *member)
+const char *pl_team_keys_owner(const struct pl_team *team, const char *member)
 {
-    return pl_roster_has_own_policies(pl_anchor_roster(team->anchor), member);
+    const struct pl_roster *roster = pl_anchor_roster(team->anchor);
+    return pl_roster_keys_owner(roster, pl_roster_named(roster, pl_span_str(member)));
+}
+
+bool pl_team_is_agents_group(const struct pl_team *team, const char *group)
+{
+    return pl_roster_is_agents_group(pl_anchor_roster(team->anchor), group);
 }
 
 /* ---- The folder ------------------------------------------------------------------------------ */
@@ -211,9 +217,9 @@ pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *kind, struct pl_hs
     pl_hsm_enter();
     PL_TRY(pl_register_open(&reg, hsm, 0));
     const struct pl_roster *roster = pl_anchor_roster(reg.anchor);
-    const struct pl_roster_member *self = pl_anchor_member(reg.anchor, hsm->app);
-    if (self && pl_roster_has_own_policies(roster, self->name)) {
-        (void)snprintf(own, sizeof(own), PL_OWN_POLICY, kind, self->name);
+    const char *owner = pl_roster_keys_owner(roster, pl_anchor_member(reg.anchor, hsm->app));
+    if (owner && strcmp(owner, PL_FIRST_AGENTS) != 0) {
+        (void)snprintf(own, sizeof(own), PL_OWN_POLICY, kind, owner);
         name = own;
     }
     const uint8_t *digest = digest_in(roster, name);

@@ -4,6 +4,7 @@
 #include "client/records/kinds/followers.h"
 #include "client/team/builds.h"
 #include "client/team/draft.h"
+#include "client/team/newcomers.h"
 #include "client/custodians/custodian.h"
 #include "private/backup.h"
 #include "policy/backup/backup.h"
@@ -623,11 +624,21 @@ pl_err pl_roster_draft_load(struct pl_roster **r, struct pl_team *team)
     return load_draft(r, team, team->draft->m);
 }
 
+/* Loads the draft as *next with its annex, and has that annex list what the draft withdraws. */
+static pl_err list_withdrawn(struct pl_roster **next, struct pl_team *team)
+{
+    PL_TRY(load_draft(next, team, team->draft->m));
+    PL_TRY(pl_annex_offer(*next, team->app->crypto, pl_team_draft_annex(team)));
+    PL_TRY(pl_team_check_newcomers(team, pl_anchor_roster(team->anchor), *next));
+    return pl_draft_list_withdrawn(team, *next);
+}
+
 /* *next is the draft under the present serial, and becomes the roster that follows `now`. */
 static pl_err number(struct pl_roster **next, struct pl_team *team, const struct pl_rivals *rivals)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_span previous[1 + PL_RIVALS_MAX] = {PL_ARR(now->sha256)};
+    PL_TRY(list_withdrawn(next, team));
     struct pl_api_roster m = team->draft->m;
     for (size_t i = 0; i < rivals->n; i++)
         previous[1 + i] = PL_ARR(rivals->sha256[i]);

@@ -4,6 +4,7 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_request.h"
 #include "client/holds/holds.h"
+#include "client/team/newcomers.h"
 #include "client/team/documents.h"
 #include "policy/team/closing.h"
 #include "private/roster_warnings.h"
@@ -301,10 +302,14 @@ pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
 {
     pl_hsm_enter();
     PL_TRY(pl_approval_use_roster(request, pl_anchor_roster(team->anchor)));
-    PL_TRY(pl_approval_use_history(request, &team->anchor->list->chain, team->folder));
+    const struct pl_roster_request *r = &request->content->roster;
+    if (r->next) {
+        PL_TRY(pl_team_check_newcomers(team, r->current, r->next));
+        pl_team_remember_withdrawn(team, r->current, r->next);
+    }
     /* After a loss of vaults, a signer's folder may be the only one that has a hold. */
-    if (request->content->roster.next && pl_anchor_roster(team->anchor)->m.lost.n)
-        PL_TRY(give_signers_holds(team, &request->content->roster));
+    if (r->next && pl_anchor_roster(team->anchor)->m.lost.n)
+        PL_TRY(give_signers_holds(team, r));
     pl_wr_free(&request->later_holds);
     request->later_holds = pl_wr_heap(PL_LATER_HOLDS_BYTES);
     PL_TRY(pl_team_find_later_holds(&request->later_holds, team, request));

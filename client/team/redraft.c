@@ -37,9 +37,19 @@ static pl_err conflict(const char *what, const char *name)
 static const char *const roster_fields[] = {
     "basis",    "date",   "groups",   "members", "new_basis", "nonce",     "passkeys", "policies",
     "previous", "quorum", "replicas", "serial",  "team",      "threshold", NULL};
-static const char *const annex_fields[] = {
-    "applications",   "customers",       "holds",         "logins", "logins_bytes", "logins_sha256",
-    "numbered_holds", "policies_sha256", "safe_defaults", "strict", "typ",          NULL};
+static const char *const annex_fields[] = {"applications",
+                                           "customers",
+                                           "holds",
+                                           "logins",
+                                           "logins_bytes",
+                                           "logins_sha256",
+                                           "numbered_holds",
+                                           "policies_sha256",
+                                           "safe_defaults",
+                                           "strict",
+                                           "typ",
+                                           "withdrawn",
+                                           NULL};
 
 /* Refuses if `other` lacks a field of `object`, or has another value, and the field is not merged.
  */

@@ -6,6 +6,7 @@
  * of which only a custodian's has the first two members. A maintainer's may also have
  * "auditor":B64U, which is its second key. */
 #include "policy/customer.h"
+#include "private/agent_policies.h"
 #include "private/customers.h"
 #include "attest/carrier.h"
 #include "client/vault_list/agents.h"
@@ -166,7 +167,8 @@ static const char *role_of(const struct pl_roster *r, const struct pl_roster_mem
 
 static bool names_group(const struct pl_roster *r, const char *name)
 {
-    return pl_roster_has_group(r, pl_span_str(name)) || is(name, "agents") || is(name, "auditors");
+    return pl_roster_has_group(r, pl_span_str(name)) || is(name, PL_FIRST_AGENTS) ||
+           is(name, "auditors");
 }
 
 /* A reply changes no member, except that a service whose machine was lost gets a new key. */
@@ -188,9 +190,6 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
         return REFUSE("the member %s has another key; %s joins with --identity and that key, and "
                       "anybody else with another --name",
                       name, name);
-    if (!is(role, PL_REPLY_AGENT) && pl_roster_has_own_policies(r, name))
-        return REFUSE("a former agent's keys belong to the name %s; join with another --name",
-                      name);
     if (is(role, "admin"))
         return REFUSE("a reply cannot make %s an administrator; use `pleiad team add --role admin "
                       "%s=KEY`",

@@ -6,34 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The rest of a name that starts with KIND and a dot, or NULL. */
-static const char *after_kind(const char *policy, const char *kind)
-{
-    const size_t n = strlen(kind);
-    return strncmp(policy, kind, n) == 0 && policy[n] == '.' ? policy + n + 1 : NULL;
-}
-
-/* The name of the policy KIND.MEMBER if the roster approves it, or NULL. */
-static const char *approved(const struct pl_roster *r, const char *kind, const char *member)
-{
-    for (size_t i = 0; r && i < r->approved.n; i++) {
-        const char *owner = after_kind(r->approved.v[i].name, kind);
-        if (owner && strcmp(owner, member) == 0)
-            return r->approved.v[i].name;
-    }
-    return NULL;
-}
-
-bool pl_roster_has_own_policies(const struct pl_roster *r, const char *member)
-{
-    return approved(r, PL_POLICY_TRANSIT, member) && approved(r, PL_POLICY_KV, member);
-}
-
 const char *pl_roster_policy_agent(const struct pl_roster *r, const char *policy)
 {
-    const char *member = after_kind(policy, PL_POLICY_TRANSIT);
+    const char *member = pl_policy_name_owner(policy, PL_POLICY_TRANSIT);
     if (!member)
-        member = after_kind(policy, PL_POLICY_KV);
+        member = pl_policy_name_owner(policy, PL_POLICY_KV);
     return member && pl_roster_has_own_policies(r, member) ? member : NULL;
 }
 
@@ -43,22 +20,61 @@ bool pl_roster_is_agents_policy(const struct pl_roster *r, const char *policy)
            pl_roster_policy_agent(r, policy);
 }
 
+bool pl_roster_is_agents_group(const struct pl_roster *r, const char *group)
+{
+    return strcmp(group, PL_FIRST_AGENTS) == 0 || pl_roster_has_own_policies(r, group);
+}
+
+const char *pl_roster_keys_owner(const struct pl_roster *r, const struct pl_roster_member *who)
+{
+    if (!who || who->admin_bit)
+        return NULL;
+    if (pl_roster_in_group(r, who, PL_LIT(PL_GROUP_AGENTS)))
+        return PL_FIRST_AGENTS;
+    return pl_roster_has_own_policies(r, who->name) ? who->name : pl_roster_agents_group(r, who);
+}
+
 bool pl_roster_is_agent(const struct pl_roster *r, const struct pl_roster_member *who)
 {
-    return !who->admin_bit && (pl_roster_in_group(r, who, PL_LIT(PL_GROUP_AGENTS)) ||
-                               pl_roster_has_own_policies(r, who->name));
+    return pl_roster_keys_owner(r, who) != NULL;
+}
+
+const struct pl_api_team_policy *pl_roster_agents_policy(const struct pl_roster *r,
+                                                         const char *kind, const char *owner)
+{
+    if (strcmp(owner, PL_FIRST_AGENTS) != 0)
+        return pl_roster_owners_policy(r, kind, owner);
+    for (size_t i = 0; r && i < r->approved.n; i++)
+        if (strcmp(r->approved.v[i].name, kind) == 0)
+            return &r->approved.v[i];
+    return NULL;
 }
 
 const char *pl_roster_kv_policy(const struct pl_roster *r, const struct pl_roster_member *who)
 {
     if (!who || who->admin_bit)
         return NULL;
-    if (pl_roster_in_group(r, who, PL_LIT(PL_GROUP_AGENTS)))
+    const char *owner = pl_roster_keys_owner(r, who);
+    if (owner && strcmp(owner, PL_FIRST_AGENTS) == 0)
         return PL_POLICY_KV;
-    return approved(r, PL_POLICY_KV, who->name);
+    const struct pl_api_team_policy *policy =
+        pl_roster_owners_policy(r, PL_POLICY_KV, owner ? owner : who->name);
+    return policy ? policy->name : NULL;
 }
 
-const char *pl_kv_policy_agent(const char *policy) { return after_kind(policy, PL_POLICY_KV); }
+const char *pl_kv_policy_agent(const char *policy)
+{
+    return pl_policy_name_owner(policy, PL_POLICY_KV);
+}
+
+/* Whether the roster has this member, or this group with any member. */
+static bool has_anybody(const struct pl_roster *r, const char *owner)
+{
+    for (size_t i = 0; i < r->m.groups.n; i++)
+        if (strcmp(r->m.groups.v[i].name, owner) == 0)
+            return r->m.groups.v[i].members.n > 0;
+    return pl_roster_named(r, pl_span_str(owner)) != NULL;
+}
 
 enum pl_kv_owner pl_roster_kv_owner(const struct pl_roster *r, const char *key)
 {
@@ -70,10 +86,10 @@ enum pl_kv_owner pl_roster_kv_owner(const struct pl_roster *r, const char *key)
     const char *agent = pl_kv_policy_agent(policy);
     if (!agent)
         return PL_KV_OF_OTHERS;
-    if (!approved(r, PL_POLICY_KV, agent))
+    if (!pl_roster_owners_policy(r, PL_POLICY_KV, agent))
         return PL_KV_OF_FORMER_AGENT;
     /* Without the second policy, the team may have chosen this name for other clients. */
-    if (!pl_roster_named(r, pl_span_str(agent)) && approved(r, PL_POLICY_TRANSIT, agent))
+    if (!has_anybody(r, agent) && pl_roster_owners_policy(r, PL_POLICY_TRANSIT, agent))
         return PL_KV_OF_FORMER_AGENT;
     return PL_KV_OF_AGENT;
 }

@@ -11,7 +11,7 @@ struct pl_wr;
 
 enum { PL_ROSTER_WARNINGS_BYTES = 1 << 20 };
 
-/* Appends a line for each warning. Readmitted keys and later holds are known only after
+/* Appends a line for each warning. Later holds are known only after
  * pl_team_check(). `reader` is the digest of the key of somebody who is about to sign, or NULL. */
 void pl_roster_warnings(struct pl_wr *out, const struct pl_approval *request,
                         const uint8_t *reader);

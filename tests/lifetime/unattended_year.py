@@ -170,7 +170,8 @@ def late_replica(deployment):
     with open('late-pod.log', 'w') as log:
         container = deployment.pod.container('pleiad-pod-join', deployment.invitation, folder=folder, stdout=log)
     assert until(lambda: 'Waiting' in read(log.name)), read(log.name)
-    deployment.team.does('ann', 'team', 'agents', f'late={folder}/identity.pem.pub', *deployment.team.quorum())
+    deployment.team.does('ann', 'team', 'agents', '--group=agents', f'late={folder}/identity.pem.pub',
+                         *deployment.team.quorum())
     ok("a new pod joins with the first day's invitation",
        until(lambda: container.poll() == 0) and '"member":"late"' in read(log.name), read(log.name))
     done = deployment.team.at(folder, 'collateral', 'status', '--roots', 'roots')

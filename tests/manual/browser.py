@@ -14,7 +14,7 @@ SITE = Path(ROOT, 'build/site')
 WIDTH = 390
 # Each query must find these pages.
 SEARCHES = {'restore': ['docs/guides/recover.html', 'docs/man/pleiad-restore.1.html'],
-            '--own-keys': ['docs/guides/connect.html', 'docs/man/pleiad-team.1.html']}
+            '--drop-passkeys': ['docs/guides/incident.html', 'docs/man/pleiad-team.1.html']}
 requests: set[str] = set()
 errors: list[Any] = []
 

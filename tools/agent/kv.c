@@ -447,11 +447,11 @@ static void advise_administrator(const struct command *c, pl_err e)
     const bool lacks_policy = code == PL_E_TEAM_CONSENT && !c->policy.n;
     if ((lacks_policy || code == PL_E_RECORD_WRITER || code == PL_E_DENIED) && c->x.store &&
         pl_kv_caller_is_administrator(c->x.store))
-        tool_note(c->t,
-                  "by default, only agents store and read KV secrets; on an agent's host, run this "
-                  "command as the agent's user, with --dir /var/lib/pleiad-agent (on the "
-                  "simulator, --dir .pleiad/agent1); for a secret of an agent that was added with "
-                  "--own-keys, use that agent's own host or folder");
+        tool_note(
+            c->t,
+            "by default, only an agent and its group use its KV secrets; on that agent's host, "
+            "run this command as the agent's user, with --dir /var/lib/pleiad-agent (on the "
+            "simulator, --dir .pleiad/agent1)");
 }
 
 int tool_kv_run(struct tool *t)

@@ -496,7 +496,7 @@ static const struct tool_opt add_opts[] = {
 };
 const struct tool_opt tool_found_opts[] = {
     SSH_OPT,
-    TOOL_OWN_KEYS_OPT,
+    TOOL_AGENTS_GROUP_OPT,
     {.name = "measurement",
      .arg = TOOL_TEXT,
      .meta = "HEX",

@@ -2,7 +2,9 @@
 #include "platform/platform.h"
 #include "policy/team/roster.h"
 #include "private/agent_policies.h"
+#include "private/archive.h"
 #include "private/templates.h"
+#include "private/upgrade.h"
 #include "tools/cli/input.h"
 #include "tools/policy_new.h"
 #include "tools/team/commands.h"
@@ -11,8 +13,6 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#define CLIENTS "agents"
 
 enum {
     NAME_SIZE = 128,
@@ -35,27 +35,20 @@ struct pl_span tool_team_find(const struct tool_team *team, const char *list, co
     return (struct pl_span){0};
 }
 
-static bool is_agent(const struct tool_team *team, const char *name)
-{
-    char quoted[NAME_SIZE + 2];
-    const struct pl_span group = tool_team_find(team, "groups", PL_GROUP_AGENTS);
-    snprintf(quoted, sizeof(quoted), "\"%s\"", name);
-    return group.n && pl_text_from(pl_json_member(group, "members"), quoted).n;
-}
-
 pl_err tool_team_draft_agent(struct pl_team *team, const char *name, struct pl_bytes key)
 {
     PL_TRY(pl_team_change(team,
                           &(struct pl_team_change){.member = name, .role = "creator", .key = key}));
-    PL_TRY(pl_team_change(team, &(struct pl_team_change){.member = name, .group = CLIENTS}));
+    PL_TRY(
+        pl_team_change(team, &(struct pl_team_change){.member = name, .group = PL_FIRST_AGENTS}));
     return pl_team_change(team, &(struct pl_team_change){.member = name, .group = PL_GROUP_AGENTS});
 }
 
 /* ---- Their policies -------------------------------------------------------------------------- */
 
-/* `agent` is NULL for a policy that all agents share. */
 struct wanted_policy {
-    const char *kind, *agent;
+    const char *kind;
+    struct tool_client owner; /* an agent, or a group of agents */
     bool auditors;
 };
 
@@ -64,9 +57,7 @@ static int write_policy(struct tool *t, const struct tool_team *team, struct wan
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char folder[PATH_MAX];
-    const struct tool_client client =
-        p.agent ? (struct tool_client){"member", p.agent} : (struct tool_client){"group", CLIENTS};
-    const int code = tool_policy_for_client(t, &text, team, p.kind, client, p.auditors);
+    const int code = tool_policy_for_client(t, &text, team, p.kind, p.owner, p.auditors);
     if (code >= 0)
         return code;
     tool_path(folder, &team->h, "policies");
@@ -81,8 +72,8 @@ static int add_policy(struct tool *t, struct tool_team *team, struct wanted_poli
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char name[2 * NAME_SIZE], path[PATH_MAX];
-    if (p.agent)
-        (void)snprintf(name, sizeof(name), PL_OWN_POLICY, p.kind, p.agent);
+    if (strcmp(p.owner.name, PL_FIRST_AGENTS) != 0)
+        (void)snprintf(name, sizeof(name), PL_OWN_POLICY, p.kind, p.owner.name);
     else
         (void)snprintf(name, sizeof(name), "%s", p.kind);
     if (pl_team_versions_of(team->team, name)) {
@@ -101,12 +92,17 @@ static int add_policy(struct tool *t, struct tool_team *team, struct wanted_poli
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 
-static int add_policies(struct tool *t, struct tool_team *team, const char *agent, bool auditors)
+static int add_policies(const struct tool_agents *a, const char *kind, const char *name)
 {
-    const int code =
-        add_policy(t, team, (struct wanted_policy){PL_POLICY_TRANSIT, agent, auditors});
-    return code < 0 ? add_policy(t, team, (struct wanted_policy){PL_POLICY_KV, agent, auditors})
-                    : code;
+    struct wanted_policy p = {PL_POLICY_TRANSIT, {kind, name}, a->auditors};
+    if (strlen(name) > OWN_NAME_MAX)
+        return tool_usage(a->t,
+                          "%s: policies are named after this name, so it may have at most %d "
+                          "characters",
+                          name, OWN_NAME_MAX);
+    const int code = add_policy(a->t, a->team, p);
+    p.kind = PL_POLICY_KV;
+    return code < 0 ? add_policy(a->t, a->team, p) : code;
 }
 
 void tool_team_share_policies(const struct tool *t, const struct tool_team *team,
@@ -126,45 +122,64 @@ void tool_team_share_policies(const struct tool *t, const struct tool_team *team
 
 /* ---- Adding agents --------------------------------------------------------------------------- */
 
-/* The other agents could go on using whatever a shared agent has made so far. */
-static int check_own_keys(struct tool *t, const struct tool_team *team, const char *name)
+static bool would_share(const struct tool_agents *a, const char *group)
 {
-    if (is_agent(team, name))
-        return tool_usage(t,
-                          "%s already shares its keys with the other agents; give an agent with "
-                          "keys of its own a new name",
-                          name);
-    if (strlen(name) > OWN_NAME_MAX)
-        return tool_usage(t, "%s: with --own-keys, a name has at most %d characters", name,
-                          OWN_NAME_MAX);
+    if (pl_team_is_agents_group(a->team->team, group))
+        return true;
+    return !tool_team_kind(a->team, group) && strcmp(group, PL_AUDITORS) != 0 &&
+           !pl_span_starts(pl_span_str(group), "pleiad.");
+}
+
+int tool_agents_choose_group(struct tool_agents *a)
+{
+    const char *group;
+    for (unsigned i = 0; (group = tool_nth(a->t, "group", i)); i++) {
+        if (!would_share(a, group))
+            continue;
+        if (a->group && strcmp(a->group, group) != 0)
+            return tool_usage(a->t,
+                              "an agent shares its keys with only one group; give --group %s or "
+                              "--group %s",
+                              a->group, group);
+        a->group = group;
+    }
+    if (a->group && strcmp(a->group, PL_FIRST_AGENTS) != 0 && !pl_team_is_upgraded(a->team->team))
+        return tool_fail_with(a->t, a->group, PL_FAIL(TEAM_UPGRADE),
+                              "only the group " PL_FIRST_AGENTS " can share keys so far; run "
+                              "`pleiad team upgrade` first");
     return -1;
+}
+
+static pl_err draft_agent(const struct tool_agents *a, const char *name, struct pl_bytes key)
+{
+    struct pl_team *team = a->team->team;
+    const char *group;
+    if (a->group && strcmp(a->group, PL_FIRST_AGENTS) == 0)
+        PL_TRY(tool_team_draft_agent(team, name, key));
+    PL_TRY(pl_team_change(team,
+                          &(struct pl_team_change){.member = name, .role = "creator", .key = key}));
+    for (unsigned i = 0; (group = tool_nth(a->t, "group", i)); i++)
+        PL_TRY(pl_team_change(team, &(struct pl_team_change){.member = name, .group = group}));
+    return PL_OK;
 }
 
 int tool_agents_add(struct tool_agents *a, const char *name, struct pl_bytes key)
 {
-    struct tool *t = a->t;
-    struct pl_team *team = a->team->team;
-    const bool was_apart = pl_team_has_own_policies(team, name) && !is_agent(a->team, name);
-    if (!was_apart && !tool_flag(t, "own-keys")) {
-        const pl_err e = tool_team_draft_agent(team, name, key);
-        a->has_shared = true;
-        return e == PL_OK ? -1 : tool_use_fail(t, name, e);
-    }
-    const int code = check_own_keys(t, a->team, name);
-    if (code >= 0)
-        return code;
-    const pl_err e = pl_team_change(
-        team, &(struct pl_team_change){.member = name, .role = "creator", .key = key});
-    a->has_own = true;
-    return e == PL_OK ? add_policies(t, a->team, name, a->auditors) : tool_use_fail(t, name, e);
+    const pl_err e = draft_agent(a, name, key);
+    if (e != PL_OK)
+        return tool_use_fail(a->t, name, e);
+    a->has_any = true;
+    if (a->group || pl_team_keys_owner(a->team->team, name))
+        return -1;
+    return add_policies(a, "member", name);
 }
 
 int tool_agents_finish(const struct tool_agents *a)
 {
-    if (!a->has_shared && !a->has_own)
-        return tool_flag(a->t, "own-keys") ? tool_usage(a->t, TOOL_OWN_KEYS_USAGE) : -1;
+    if (!a->has_any)
+        return -1;
     tool_team_share_policies(a->t, a->team, NULL);
-    return a->has_shared ? add_policies(a->t, a->team, NULL, a->auditors) : -1;
+    return a->group ? add_policies(a, "group", a->group) : -1;
 }
 
 static int add_argument(struct tool_agents *a, const char *argument)
@@ -180,8 +195,8 @@ static int add_argument(struct tool_agents *a, const char *argument)
                           "the agent's machine",
                           argument);
     snprintf(name, sizeof(name), "%.*s", (int)(key - argument), argument);
-    if (tool_team_kind(a->team, name) && !is_agent(a->team, name) &&
-        !pl_team_has_own_policies(a->team->team, name))
+    if (strcmp(name, PL_FIRST_AGENTS) == 0 ||
+        (tool_team_kind(a->team, name) && !pl_team_keys_owner(a->team->team, name)))
         return tool_usage(t, "%s is already a member or a group; give the agent a new name", name);
     const pl_err e = tool_colleague_key(t, spki, &n, key + 1);
     if (e != PL_OK)
@@ -196,6 +211,8 @@ int tool_team_agents(struct tool *t)
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
+    if (code < 0)
+        code = tool_agents_choose_group(&agents);
     for (unsigned i = 0; code < 0 && i < t->n_args; i++)
         code = add_argument(&agents, t->args[i]);
     if (code < 0)

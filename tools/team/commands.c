@@ -255,8 +255,6 @@ static int add(struct tool *t)
                           option);
     if (replies)
         return add_replies(t);
-    if (tool_flag(t, "own-keys"))
-        return tool_usage(t, TOOL_OWN_KEYS_USAGE "; for a public key, use `pleiad team agents`");
     if (tool_text(t, "logins"))
         return add_logins(t);
     if (t->n_args > 1 && (tool_text(t, "policy") || tool_text(t, "passkey")))
@@ -416,7 +414,7 @@ static const struct tool_opt add_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "GROUP",
      .repeats = true,
-     .help = "put them into this group, which is created if need be"},
+     .help = "put them into this group; agents that are added to a new one share their keys"},
     {.name = "passkey",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -431,7 +429,6 @@ static const struct tool_opt add_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "instead, approve these roles of workloads, for `pleiad agent --logins NAME`"},
-    TOOL_OWN_KEYS_OPT,
     CHANGE_OPTS,
     {0},
 };
@@ -472,7 +469,7 @@ static const struct tool_opt custodians_opts[] = {
 static const struct tool_opt request_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
                                                TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
                                                TOOL_HOME_OPT,          {0}};
-static const struct tool_opt agents_opts[] = {TOOL_OWN_KEYS_OPT,
+static const struct tool_opt agents_opts[] = {TOOL_AGENTS_GROUP_OPT,
                                               TOOL_ROSTER_REASON_OPT,
                                               TOOL_ROSTER_OUT_OPT,
                                               TOOL_SIGN_WITH_OPT,
@@ -593,8 +590,8 @@ const struct tool_cmd tool_team[] = {
      tool_team_found},
     {"add", "add members, or change their key, role or groups", "NAME[=KEY]... | REPLY...", 1, 64,
      add_opts, "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
-    {"agents", "add agents, each with its own key, and approve their policies", "NAME=KEY...", 1,
-     64, agents_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
+    {"agents", "add agents by their public keys, and approve their policies", "NAME=KEY...", 1, 64,
+     agents_opts, "pleiad team agents --group web web1=web1.pub web2=web2.pub", tool_team_agents},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
      remove_},
     {"suspend", "as one administrator, stop members or all keys at once", "[NAME...]", 0, 64,

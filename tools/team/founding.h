@@ -58,23 +58,25 @@ void tool_reply_print(FILE *f, const struct pl_reply *reply);
 
 /* ---- agents.c -------------------------------------------------------------------------------- */
 
-#define TOOL_OWN_KEYS_USAGE "--own-keys is for the reply of an agent"
-#define TOOL_OWN_KEYS_OPT                                                                          \
+#define TOOL_AGENTS_GROUP_OPT                                                                      \
     {                                                                                              \
-        .name = "own-keys", .arg = TOOL_FLAG,                                                      \
-        .help = "give each agent keys and secrets that no other agent can use or delete"           \
+        .name = "group", .arg = TOOL_TEXT, .meta = "GROUP",                                        \
+        .help = "let the agents share their keys and secrets with all agents of this group"        \
     }
 
 /* The agents that one command adds to its draft. The caller sets the first three members. */
 struct tool_agents {
     struct tool *t;
     struct tool_team *team;
-    bool auditors; /* the draft has the group of that name */
-    bool has_shared, has_own;
+    bool auditors;     /* the draft has the group of that name */
+    const char *group; /* whose keys they share; NULL: each has its own */
+    bool has_any;
 };
-/* An agent has keys of its own with --own-keys, or if it has had them before. */
+/* Sets a->group to the --group that is new or has agents' keys. Other groups share nothing. */
+int tool_agents_choose_group(struct tool_agents *a);
+/* Adds an agent with its policies. One that the team has already keeps its keys and secrets. */
 int tool_agents_add(struct tool_agents *a, const char *name, struct pl_bytes key);
-/* Adds the shared policies, if an agent needs them and the team has not approved them. */
+/* Adds the policies of a->group, unless the team has approved them. */
 int tool_agents_finish(const struct tool_agents *a);
 
 #endif

@@ -196,11 +196,27 @@ static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all
                                        pl_hsm_detail());
 }
 
+/* At the founding, --group is only for the agents. Later it is for all who have replied. */
+static int check_group(struct tool *t, const struct tool_replies *all, const char *agents_group,
+                       bool founds)
+{
+    if (founds && !all->agents && tool_text(t, "group"))
+        return tool_usage(t, "--group is for the replies of agents, and there is none");
+    if (!founds && agents_group && all->agents < all->n)
+        return tool_usage(t,
+                          "everybody in the group %s would get the agents' keys and secrets; add "
+                          "the other replies with a command of their own",
+                          agents_group);
+    return -1;
+}
+
 int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct tool_team *team,
                        bool auditors)
 {
     struct tool_agents agents = {.t = t, .team = team, .auditors = auditors};
-    int code = -1;
+    int code = all->agents ? tool_agents_choose_group(&agents) : -1;
+    if (code < 0)
+        code = check_group(t, all, agents.group, auditors);
     for (size_t i = 0; code < 0 && i < all->n; i++) {
         const struct pl_reply_info *r = pl_reply_about(all->reply[i]);
         const pl_err e = draft_one(team->team, all->reply[i]);

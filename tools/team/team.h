@@ -103,7 +103,7 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
 const char *tool_team_kind(const struct tool_team *team, const char *name);
 /* The item with this name in one of the roster's lists; empty if there is none. */
 struct pl_span tool_team_find(const struct tool_team *team, const char *list, const char *name);
-/* Adds a creator to the draft, as one of the agents that stand in for each other. */
+/* Adds a creator to the draft, as a member of the group `agents`. */
 PL_CHECKED pl_err tool_team_draft_agent(struct pl_team *team, const char *name,
                                         struct pl_bytes key);
 /* pl_team_share_policies() and pl_team_share_templates(), with a warning if they fail. */

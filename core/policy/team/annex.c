@@ -1,5 +1,6 @@
 #include "policy/team/annex.h"
 #include "policy/team/builds.h"
+#include "policy/team/withdrawn.h"
 #include "policy/holds/hold.h"
 
 #include <stdlib.h>
@@ -346,6 +347,10 @@ pl_err pl_annex_follows(const struct pl_roster *now, const struct pl_roster *nex
     struct pl_arena scratch = pl_arena(memory, size);
     const char *fault = find_fault(now, next, &scratch);
     free(memory);
+    /* Only a direct successor shows what it withdraws, and signers accept no other. */
+    if (!fault && now && next->m.previous.n &&
+        pl_span_eq(next->m.previous.v[0], PL_ARR(now->sha256)))
+        PL_TRY(pl_withdrawn_follows(&fault, now, next));
     if (out_why && fault)
         *out_why = fault;
     PL_REQUIRE(!fault, ROSTER_ANNEX);

@@ -1,5 +1,6 @@
 #include "vault/records/kv_freeze.h"
 #include "policy/rights.h"
+#include "policy/team/agents.h"
 #include "vault/records/kv_key.h"
 #include "vault/records/register.h"
 
@@ -51,12 +52,12 @@ static bool is_of(const struct record *r, const uint8_t policy[static 32])
     return memcmp(r->birth.provenance.policy, policy, sizeof(r->birth.provenance.policy)) == 0;
 }
 
-/* The NAME of an approved policy kv.NAME, which is that of an agent with keys of its own, or "". */
+/* The OWNER of an approved policy kv.OWNER, which is an agent or a group of agents, or "". */
 static const char *agent_of(const struct pl_roster *roster, const uint8_t policy[static 32])
 {
-    static const char prefix[] = "kv.";
     const char *name = pl_roster_template(roster, policy);
-    return name && strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : "";
+    const char *owner = name ? pl_policy_name_owner(name, "kv") : NULL;
+    return owner ? owner : "";
 }
 
 /* Whether the writer's policy may have taken over the secrets of a key that has the policy `p`. */
@@ -72,12 +73,14 @@ static bool may_succeed(const struct pl_roster *roster, const struct pl_kv_writi
         const struct pl_principal *client = pl_policy_principal(p, i);
         if (!(clients >> i & 1))
             continue;
-        if (client->kind != PL_KIND_MEMBER)
-            has_group = true;
-        else if (pl_span_is(pl_principal_team_name(p, client), agent))
+        const bool is_named = client->kind == PL_KIND_MEMBER || client->kind == PL_KIND_TEAM_GROUP;
+        if (is_named && pl_span_is(pl_principal_team_name(p, client), agent))
             return true;
+        has_group |= client->kind != PL_KIND_MEMBER;
     }
-    return has_group && strcmp(agent, w->member->name) != 0;
+    const char *group = pl_roster_agents_group(roster, w->member);
+    return has_group && strcmp(agent, w->member->name) != 0 &&
+           !(group && strcmp(agent, group) == 0);
 }
 
 static bool is_of_replaced_policy(const struct pl_vault *v, const struct record *r,

@@ -8,8 +8,8 @@
  *
  * Rosters do not say which policy has replaced one that they no longer approve. Such a key
  * therefore stops its own clients, and the writers of a policy kv.NAME that is named after one of
- * them. If its clients include a group, it also stops everybody else but the agents with keys of
- * their own.
+ * them. If its clients include a group, it also stops everybody else but the agents who write under
+ * the policy kv.OWNER of themselves or their group.
  *
  * A writer therefore gains nothing by creating a further key. A vault without a copy refuses
  * nobody, and records are copied in any case. */

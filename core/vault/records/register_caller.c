@@ -1,17 +1,15 @@
 /* Shared with the client, which must know how a vault will judge it. */
-#include "policy/team/roster.h"
+#include "policy/team/agents.h"
 #include "vault/team/retired.h"
 
 #include <string.h>
 
-/* The agents of `pleiad team agents` stand in for each other, so their group is the maker of their
- * records. No member has the name of a group. */
+/* The agents of a group stand in for each other, so the group is the maker of their records. No
+ * member has the name of a group. */
 static struct pl_span maker_name(const struct pl_roster *roster, const struct pl_roster_member *who)
 {
-    const struct pl_span agents = PL_LIT(PL_GROUP_AGENTS);
-    const bool shares = pl_roster_has_annex(roster) && who->role == PL_API_ROLE_CREATOR &&
-                        pl_roster_in_group(roster, who, agents);
-    return shares ? agents : pl_span_str(who->name);
+    const char *group = pl_roster_has_annex(roster) ? pl_roster_agents_group(roster, who) : NULL;
+    return pl_span_str(group ? group : who->name);
 }
 
 pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,

@@ -1,5 +1,5 @@
 // Lists the sections of MkDocs's index that contain every word of the query. The theme's own search cannot serve: it
-// needs a web worker, which a page under file:// may not start, and it reads --own-keys as words to exclude.
+// needs a web worker, which a page under file:// may not start, and it reads --dry-run as words to exclude.
 'use strict';
 
 const SHOWN = 50;

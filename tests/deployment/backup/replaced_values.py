@@ -139,7 +139,7 @@ WAYS = [
 
 def ways():
     team = Team()
-    team.does('ann', 'team', 'agents', '--own-keys', 'web=' + team.join('web'), *team.quorum())
+    team.does('ann', 'team', 'agents', 'web=' + team.join('web'), *team.quorum())
     team.join('web')
     shared, own = team.start_agent('agent1'), team.start_agent('web')
     cells = []
@@ -188,7 +188,7 @@ def ways():
 def reused_paths():
     """Another agent uses the path of a removed secret."""
     team = Team()
-    team.does('ann', 'team', 'agents', '--own-keys', 'web=' + team.join('web'), *team.quorum())
+    team.does('ann', 'team', 'agents', 'web=' + team.join('web'), *team.quorum())
     team.join('web')
     cells = [(f'secret/{owner}-{age}', owner, other, age) for owner, other in (('web', 'agent1'), ('agent1', 'web'))
              for age in ('recent', 'backed-up', 'live')]

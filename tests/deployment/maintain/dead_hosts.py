@@ -27,7 +27,7 @@ class Production(Reference):
         self.hosts = [Host(self.new_name('host')) for _ in range(4)]
         self.does('ann', 'constellation', 'add', '--yes', *(host.address for host in self.hosts), *self.quorum())
         keys = {who: f'{who}={self.join(who)}' for who in ('ben', 'cy', 'maintainer', *AGENTS)}
-        self.does('ann', 'team', 'agents', *map(keys.get, AGENTS), *self.quorum())
+        self.does('ann', 'team', 'agents', '--group=agents', *map(keys.get, AGENTS), *self.quorum())
         self.does('ann', 'team', 'add', '--role=maintainer', keys['maintainer'], *self.quorum())
 
     def replace(self, old):

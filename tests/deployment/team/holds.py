@@ -88,15 +88,12 @@ def readmission():
     refused("a reply is not another member's", team.at('ann', 'team', 'add', 'agent1=new.reply'), 'for the name shop')
     told = works('the key is replaced', team.at('ann', 'team', 'add', 'shop=new.reply', '--out', 'new.json'))
     told += works('with Ben', team.at('ben', 'approve', 'new.json', '--yes'))
-    ok('without a warning', 'Withdraw' in told and 'READMITS' not in told and 'UNCHANGED' not in told, told)
-    for who, *command in (('ann', 'team', 'add', 'old.reply', '--out', 'old.json'), ('ben', 'approve', 'old.json'),
-                          ('ben', 'approval', 'sign', 'old.json', '--details', '--out', 'unused')):
-        told = said(team.at(who, *command))
-        ok(f'`{command[0]}` warns of the old key', told.count('READMITS THE WITHDRAWN KEY') == 1, told)
-    team.does('ann', 'team', 'add', '--role', 'admin', 'dee=' + team.join('dee'), *team.quorum())
+    ok('without a warning', 'Withdraw' in told and 'UNCHANGED' not in told, told)
+    refused('the old key does not return', team.at('ann', 'team', 'add', 'old.reply', '--out', 'old.json'),
+            'has withdrawn the key')
     team.does('ann', 'team', 'remove', 'shop', *team.quorum())
-    told = said(team.at('cy', 'team', 'add', 'other=new/identity.pem.pub', '--out', 'other.json'))
-    ok('whoever missed a withdrawal finds the key in the chain, under any name', 'which shop had' in told, told)
+    refused('whoever missed a withdrawal refuses the key too, under any name',
+            team.at('cy', 'team', 'add', 'other=new/identity.pem.pub', '--out', 'other.json'), 'has withdrawn the key')
 
 
 def guards():

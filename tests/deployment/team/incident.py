@@ -79,27 +79,35 @@ def min_version():
     return json.loads(team.does('ann', 'key', 'describe', '--key', 'versioned', '--json'))[0]['min_version']
 
 
+def role_by_key(*folders):
+    """The role of the member who has the key of one of these folders. A withdrawn key never returns."""
+    keys = [''.join(read(team.folder(who) + '/identity.pem.pub').splitlines()[1:-1]) for who in folders]
+    keys = [key.translate(str.maketrans('+/', '-_', '=')) for key in keys]
+    members = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['members']
+    return [member['role'] for member in members if member.get('key') in keys]
+
+
 def team_rows():
     """None stands for a row that history.py and the tests of `pleiad constellation` cover."""
     def stage(*options):
         return 'profile', *options, '--app', 'shop'
     certificates = ''.join(run('gpg', '--homedir', team.folder(who) + '/gnupg', '--armor', '--export').stdout
                            for who in CUSTODIANS)
-    keys = {who: team.folder(who) + '/identity.pem.pub' for who in ('dan', 'eve', 'planted', 'bot')}
+    keys = {who: team.folder(who) + '/identity.pem.pub' for who in ('dan2', 'eve2', 'planted', 'bot')}
     return {
         'Added a member': Row(
             by_deceit('team', 'add', 'bot=' + keys['bot'], '--role', 'creator'), 'ROSTER .*Add bot as a creator',
             with_quorum('team', 'remove', 'bot'), roster('members', 'bot')),
         "Changed a member's key": Row(
             by_deceit('team', 'add', 'dan=' + keys['planted'], '--role', 'creator'), r'ROSTER .*key \w+ as dan',
-            with_quorum('team', 'add', 'dan=' + keys['dan'], '--role', 'user', '--drop-passkeys'),
-            roster('members', 'dan')),
+            with_quorum('team', 'add', 'dan=' + keys['dan2'], '--role', 'user', '--drop-passkeys'),
+            lambda: role_by_key('dan', 'dan2')),
         'Put a member into a group': Row(
             by_deceit('team', 'add', 'fay', '--group', 'auditors'), 'ROSTER .*fay to the group auditors',
             with_quorum('team', 'remove', '--group', 'auditors', 'fay'), roster('groups', 'auditors')),
         'Removed a member': Row(
             by_deceit('team', 'remove', 'eve'), 'ROSTER .*Remove eve, a user',
-            with_quorum('team', 'add', 'eve=' + keys['eve']), roster('members', 'eve')),
+            with_quorum('team', 'add', 'eve2=' + keys['eve2']), lambda: role_by_key('eve', 'eve2')),
         'Approved a policy': Row(
             by_deceit('team', 'add', '--policy', policy('signing'), 'planted'), 'ROSTER .*policy planted',
             with_quorum('team', 'remove', '--policy', 'planted'), roster('policies', 'planted')),
@@ -170,7 +178,7 @@ def guide_rows(heading):
 
 
 def set_up():
-    for who in 'dan', 'eve', 'fay', 'planted', 'bot':
+    for who in 'dan', 'dan2', 'eve', 'eve2', 'fay', 'planted', 'bot':
         team.join(who)
     team.does('ann', 'team', 'add', *(f'{who}={who}/identity.pem.pub' for who in ('dan', 'eve', 'fay')), *team.quorum())
     app.promote(1)

@@ -204,9 +204,9 @@ def people():
         ('administrator', ('add', '--role=admin', 'dan=' + dan), 'make dan an ADMINISTRATOR'),
         ('maintainer', ('add', reply('keeper', '--role=maintainer')),
          'add the members keeper-audit and keeper and to change the group auditors'),
-        ('shared-agent', ('agents', 'dan=' + dan), 'add the agent dan',
+        ('shared-agent', ('agents', '--group=agents', 'dan=' + dan), 'add the agent dan',
          Widening('Add dan to the group auditors', lambda f: f.entry('groups', 'auditors')['members'].append('dan'))),
-        ('agent', ('add', '--own-keys', reply('shop', '--role=agent')), 'add the agent shop', exports('transit.shop')),
+        ('agent', ('add', reply('shop', '--role=agent')), 'add the agent shop', exports('transit.shop')),
         ('role', ('add', '--role=user', 'agent1'), 'change the role of agent1'),
         ('new-key', ('add', 'cy=' + dan), 'replace the key of cy'),
         ('group', ('add', '--group=builders', 'agent1'), 'change the group builders', CREATOR),
@@ -400,7 +400,7 @@ def founding():
                for who, role in (('store', 'agent'), ('warden', 'maintainer'))]
     replies += [reply('new-' + who, '--custodian', invitation='founding.json',
                       env={'GNUPGHOME': path(team.folder(who), 'gnupg')}) for who in CUSTODIANS]
-    check('founding', ask('team', 'found', '--yes', '--own-keys', *replies, who='founder'), 'found the team',
+    check('founding', ask('team', 'found', '--yes', *replies, who='founder'), 'found the team',
           exports('transit.store'), lines=30, who='founder', signer='second')
 
 

@@ -97,7 +97,7 @@ foreach name : ['first', 'last']
 endforeach
 test('promised_names', simulated, args: files('promised_names.py'), env: reference_env, depends: reference_programs,
   suite: ['e2e', 'plain', 'manual'], protocol: 'tap', timeout: 300)
-foreach name : ['new_team', 'suspended_agent', 'own_keys', 'reused_name', 'restored_secret']
+foreach name : ['new_team', 'suspended_agent', 'own_keys', 'agent_groups', 'reused_name', 'restored_secret']
   test('protections_' + name, simulated, args: [files('protections.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endforeach

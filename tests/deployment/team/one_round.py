@@ -116,7 +116,7 @@ def founding(team):
        roster)
     ok("the agent starts and serves, without the founder's folder", agent.starts() and serves(agent), read(agent.log))
     ok("the group of auditors can inspect the agents' keys",
-       'auditors' in json.loads(read(HOME + '/policies/kv.json'))['principals']['auditors'])
+       'auditors' in json.loads(read(HOME + '/policies/kv.shop.json'))['principals']['auditors'])
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     works('the founder signs', team.at('ann', 'sign', '--key', 'release', 'team.json'))
     ok('the maintainer backs everything up', eventually(lambda: is_safe(team)), said(team.at('ann', 'status')),
@@ -237,7 +237,7 @@ def later(team):
     team.does('shop', 'join', 'team.json', '--no-passphrase', '--role=agent', '--out=shop.reply')
     stopped, agent = (WaitingAgent(name, '--dir=shop', *AGENT) for name in ('stopped', 'run'))
     ok('a signal ends the wait', stopped.waits() and stopped.stop(), read(stopped.log))
-    done = team.at('ben', 'team', 'add', 'shop.reply', *team.quorum('ben'))
+    done = team.at('ben', 'team', 'add', '--group=agents', 'shop.reply', *team.quorum('ben'))
     ok('an administrator who lacks the policies is warned', done.returncode == 0 and 'records lack' in done.stderr,
        said(done))
     ok('the agent goes on waiting, and says why',

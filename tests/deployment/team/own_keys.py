@@ -23,7 +23,7 @@ class Team(Reference):
         super().set_up()
         for name in 'web', 'mail':
             self.folders[name] = name
-            self.does('ann', 'team', 'agents', '--own-keys', f'{name}={self.join(name)}', *self.quorum())
+            self.does('ann', 'team', 'agents', f'{name}={self.join(name)}', *self.quorum())
         mounts = [word for mount in MOUNTS for word in ('--kv', mount)]
         self.agents = {name: Agent(self.new_name('run'), '--dir', self.folder(name), '--fetch-policies', *mounts)
                        for name in ('web', 'mail', 'agent1')}

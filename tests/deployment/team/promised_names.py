@@ -22,7 +22,7 @@ def check_agent(team):
     """An agent with its own keys has policies and a KV key that are named after it."""
     team.does('ann', 'team', 'invite', '--out', 'invitation.json')
     team.does('shop', 'join', 'invitation.json', '--role', 'agent', '--no-passphrase', '--out', 'shop.reply')
-    team.does('ann', 'team', 'add', '--own-keys', 'shop.reply', *team.quorum())
+    team.does('ann', 'team', 'add', 'shop.reply', *team.quorum())
     policies = [each['name'] for each in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']]
     for name in 'kv.NAME', 'transit.NAME':
         check('incident', name, name.replace('NAME', 'shop') in policies)

@@ -6,8 +6,8 @@ import re
 import sys
 import time
 
-from harness.reference import (Agent, Reference, b64, end, ok, play, policy, refused, said,
-                               until, works)
+from harness.reference import (Agent, Reference, b64, end, ok, play, policy, read, refused, said,
+                               until, works, write)
 from harness.waiting import approve, ask
 from harness.workloads import SECRET, Site
 
@@ -81,7 +81,7 @@ def add_agent(team, name, *options, folder=None):
 def own_keys():
     team = Reference()
     for name in 'web', 'mail':
-        add_agent(team, name, '--own-keys')
+        add_agent(team, name)
     web, mail, shared = start_agent(team, 'web'), start_agent(team, 'mail'), team.agent()
     status, sealed = web.put('encrypt/orders', plaintext=b64(b'text'))
     ok('the agent creates a key', status == 200, sealed)
@@ -99,7 +99,7 @@ def own_keys():
                                     for verb in ('delete', 'freeze', 'rotate')))
     ok("it cannot read the other agents' secrets", web.http('GET', '/v1/secret/data/all')[0] == 403)
     refused('another agent is told of a refusal', team.at('agent1', 'kv', 'get', 'secret/web'), 'you may not use')
-    refused('an administrator is sent to that agent', team.at('ann', 'kv', 'get', 'secret/web'), "that agent's own")
+    refused('an administrator is sent to that agent', team.at('ann', 'kv', 'get', 'secret/web'), "on that agent's host")
 
     def is_whole(agent):
         return (agent.put('decrypt/orders', ciphertext=sealed['ciphertext']) == (200, {'plaintext': b64(b'text')}) and
@@ -115,10 +115,43 @@ def own_keys():
     ok('the maintainer repairs them', team.status()['status'] == 'ok', advice(team))
     web.stop()
     team.does('ann', 'team', 'remove', 'web', *team.quorum())
-    ok('a signer is warned if somebody inherits them', 'gets ALL KEYS' in add_agent(team, 'web', folder='heir'))
-    done = team.at('ann', 'team', 'agents', '--own-keys', 'agent1=' + team.join('other'))
-    ok('an agent that shares its keys cannot take them away',
-       done.returncode == 2 and 'new name' in said(done), said(done))
+    refused('nobody inherits them', team.at('ann', 'team', 'agents', 'web=' + team.join('heir')), 'another name')
+
+
+def agent_groups():
+    team = Reference()
+    shown = add_agent(team, 'web1', '--group=web') + add_agent(team, 'web2', '--group=web')
+    ok('the signer is told who shares', shown.count('ALL keys and secrets of the group web') == 2, shown)
+    add_agent(team, 'mail1', '--group=mail')
+    first, second, mail, shared = (start_agent(team, name) for name in ('web1', 'web2', 'mail1', 'agent1'))
+    sealed = first.put('encrypt/orders', plaintext=b64(b'text'))[1]['ciphertext']
+    first.http('PUT', '/v1/secret/data/db', '{"data": {"of": "web"}}')
+
+    def attempts(agent):
+        return [status for status, _ in (
+            agent.put('keys/orders'), agent.put('encrypt/orders', plaintext=b64(b'text')),
+            agent.put('decrypt/orders', ciphertext=sealed), agent.put('keys/orders/rotate'),
+            agent.put('keys/orders/config', deletion_allowed=True), agent.http('DELETE', '/v1/transit/keys/orders'),
+            agent.http('GET', '/v1/secret/data/db'), agent.http('GET', '/v1/secret/metadata/db'),
+            agent.http('PUT', '/v1/secret/data/db', '{"data": {}}'), agent.http('DELETE', '/v1/secret/metadata/db'))]
+
+    for who, agent in ('mail1', mail), ('agent1', shared):
+        ok(f'{who} is refused', all(400 <= status < 500 for status in attempts(agent)), read(agent.log))
+        ok('but has secrets in the same mount', agent.http('PUT', '/v1/secret/data/' + who, '{"data": {}}')[0] == 200)
+    ok('an agent of the group does everything', all(status < 300 for status in attempts(second)), read(second.log))
+
+    team.does('ann', 'key', 'freeze', '--key', 'pleiad.kv.kv.web.*', '--yes')
+    team.does('ann', 'team', 'remove', '--policy', 'kv.web', *team.quorum())
+    ok("a group's frozen key stops no other group", mail.http('PUT', '/v1/secret/data/mail1', '{"data": {}}')[0] == 200)
+
+    write('team.json', team.does('ann', 'team', 'invite'))
+    for who, role in ('shop', 'agent'), ('dan', 'user'):
+        team.does(who, 'join', 'team.json', '--no-passphrase', '--role', role, '--out', who + '.reply')
+    for arguments, cause in ((('--group=mail', 'agent1'), 'cannot join'), (('--group=agents', 'mail1'), 'cannot join'),
+                             (('--group=mail', '--group=new', 'shop.reply'), 'only one group'),
+                             (('--group=new', 'shop.reply', 'dan.reply'), 'a command of their own')):
+        done = team.at('ann', 'team', 'add', *arguments)
+        ok(f'{arguments} is refused', done.returncode in (1, 2) and cause in done.stderr, said(done))
 
 
 def reused_name():

@@ -35,7 +35,7 @@ def retired_at_ann(team):
 
 def set_up(team):
     team.does('ann', 'team', 'remove', '--policy', 'kv', 'transit', *team.quorum())
-    team.does('ann', 'team', 'remove', 'agents', *team.quorum())
+    team.does('ann', 'team', 'remove', '--group', 'agents', 'agent1', 'agent2', *team.quorum())
     usual = {kind: json.loads(read(policy(kind))) for kind in ('kv', 'transit')}
     for kind in usual:
         os.remove(policy(kind))
@@ -43,11 +43,11 @@ def set_up(team):
     for argument, cause in ('web1', 'NAME=FILE'), ('cy=web1/identity.pem.pub', 'already a member'):
         done = team.at('ann', 'team', 'agents', argument, *team.quorum())
         ok(f'{argument} is refused', done.returncode and cause in done.stderr, said(done))
-    team.at('ann', 'team', 'agents', *members, '--out', 'agents.json')
+    team.at('ann', 'team', 'agents', '--group=agents', *members, '--out', 'agents.json')
     team.does('ben', 'approval', 'sign', 'agents.json', '--yes', '--out', 'signed.json')
     applied = team.does('ann', 'team', 'apply', 'signed.json')
     ok('one request approves the usual policies', usual == {kind: json.loads(read(policy(kind))) for kind in usual})
-    ok('repeating the command changes nothing', team.does('ann', 'team', 'agents', *members) == applied)
+    ok('repeating the command changes nothing', team.does('ann', 'team', 'agents', '--group=agents', *members) == applied)
 
 
 def sharing(team, first, second):

@@ -167,8 +167,8 @@ def test():
         pod.begin()
         ok(f'{pod.name} waits for the team, and logs its key', until(lambda: 'ecdsa-sha2-nistp256' in read(pod.log))
            and pod.process.poll() is None, read(pod.log))
-    site.does('ann', 'team', 'agents', *(f'{pod.name}={pod.name}/folder/folder/identity.pem.pub' for pod in pods),
-              *site.quorum())
+    site.does('ann', 'team', 'agents', '--group=agents',
+              *(f'{pod.name}={pod.name}/folder/folder/identity.pem.pub' for pod in pods), *site.quorum())
     for pod in pods:
         pod.serve()
     ok('the agent is not root', f'Uid:\t{user.split(":")[0]}\t' in read(f'/proc/{first.pid()}/status'))

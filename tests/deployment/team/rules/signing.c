@@ -5,10 +5,6 @@
 
 #include "team_world.h"
 
-#define AGENT_OF(name) \
-    "'policies':[{'name':'transit." name "','sha256':'" HEX("01") "'}," \
-    "{'name':'kv." name "','sha256':'" HEX("02") "'}]"
-
 TEST(each_administrator_signs_a_roster_once_and_both_quorums_count)
 {
     world_start(NULL, SPEC(0));
@@ -128,13 +124,9 @@ static bool warns(struct roster_spec next, const char *words)
 TEST(the_signers_are_warned_of_what_the_difference_does_not_show)
 {
     world_start(NULL, SPEC(0));
-    world_adopt(SPEC(.people = "eve=c7"));
     CHECK(!warns(SPEC(.people = "eve=c8"), "WARNING"));
-    CHECK(warns(SPEC(.people = "eve=c7 fay=u5"), "READMITS THE WITHDRAWN KEY"));
     CHECK(warns(SPEC(.people = "cy="), "NO ADMINISTRATOR TO SPARE"));
     CHECK(warns(SPEC(.fields = AWAITING, .signers = "1"), "Have cy run"));
-    world_start(NULL, SPEC(.fields = AGENT_OF("shop")));
-    CHECK(warns(SPEC("shop=u7", .fields = AGENT_OF("shop")), "shop gets ALL KEYS"));
 }
 
 static const struct {
@@ -146,7 +138,6 @@ static const struct {
     {"a new user", true, '7', ""},
     {"a member's own reply", true, '4', "'name':'dev'"},
     {"a maintainer's new machine", true, '7', "'name':'bot','role':'maintainer'"},
-    {"a former agent that returns", true, '7', "'name':'shop','role':'agent'"},
     {"another team", false, '7', "'team':'" HEX("99") "'"},
     {"a new administrator", false, '7', "'role':'admin'"},
     {"a member's key under another name", false, '4', ""},
@@ -154,7 +145,6 @@ static const struct {
     {"a user's name", false, '7', "'name':'dev'"},
     {"an agent with an administrator's name", false, '7', "'name':'ann','role':'agent'"},
     {"an agent with a maintainer's name", false, '7', "'name':'bot','role':'agent'"},
-    {"a former agent's name", false, '7', "'name':'shop'"},
     {"a group's name", false, '7', "'name':'auditors'"},
     {"a custodian without a key", false, '7', "'role':'custodian'"},
     {"a maintainer's second key", true, '7', "'role':'maintainer','auditor':'AA'"},
@@ -168,8 +158,7 @@ TEST(a_reply_takes_over_no_member)
     const char *fields = "'typ':'pleiad-reply-1','name':'fay','role':'user','team':'" TEAM_ID "'";
     for (EACH_ROW(row, replies)) {
         struct pl_reply *reply;
-        const bool has_agent = strstr(row->fields, "shop") != NULL;
-        world_start(NULL, SPEC("bot-audit=u8", .fields = has_agent ? AGENT_OF("shop") : NULL));
+        world_start(NULL, SPEC(.people = "bot-audit=u8"));
         const char *text =
             envelope_by(row->key, "pleiad-reply-1", object_with(fields, row->fields));
         pl_err e = pl_reply_open(&reply, pl_bytes_of(pl_span_str(text)));

@@ -4,6 +4,7 @@
 #include "client/hsm/round.h"
 #include "fixture/authenticator.h"
 #include "policy/team/annex.h"
+#include "policy/team/withdrawn.h"
 
 #include "team_world.h"
 
@@ -229,9 +230,10 @@ static const char *statement_of(const struct pl_roster *previous, struct roster_
     return object_with(fields, spec.fields);
 }
 
-pl_err try_roster(struct pl_roster **out, const struct pl_roster *previous, struct roster_spec spec)
+static pl_err load_roster(struct pl_roster **out, const struct pl_roster *previous,
+                          struct roster_spec spec, const char *annex)
 {
-    const char *annex = annex_with(text_or(spec.annex, "")), *proofs = "";
+    const char *proofs = "";
     const char *statement = statement_of(previous, spec, annex);
     for (const char *by = text_or(spec.signers, ""); *by; by++) {
         const char *envelope = envelope_by(*by, PL_ROSTER_TYP, statement);
@@ -240,6 +242,26 @@ pl_err try_roster(struct pl_roster **out, const struct pl_roster *previous, stru
     PL_TRY(pl_roster_load(out, c, json("{'proofs':[%s],'roster':%s}", proofs, statement), NULL));
     own((struct owned){.roster = *out});
     return pl_annex_offer(*out, c, pl_span_str(annex));
+}
+
+/* Unless the spec has a list of what is withdrawn, the annex gets the right one. */
+pl_err try_roster(struct pl_roster **out, const struct pl_roster *previous, struct roster_spec spec)
+{
+    struct pl_wr ids PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_WITHDRAWN_ROOM);
+    const char *changes = text_or(spec.annex, "");
+    PL_TRY(load_roster(out, previous, spec, annex_with(changes)));
+    if (!previous || !pl_roster_is_upgraded(*out) || strstr(changes, PL_ANNEX_WITHDRAWN))
+        return PL_OK;
+    PL_TRY(pl_withdrawn_read(&ids, previous->annex));
+    pl_withdrawn_add_between(&ids, previous, *out);
+    if (!ids.n)
+        return PL_OK;
+    const struct pl_span kept = pl_withdrawn_kept(pl_wr_span(&ids));
+    char *list = world_alloc(PL_B64U_LEN(kept.n) + 1);
+    pl_b64u(list, kept);
+    return load_roster(
+        out, previous, spec,
+        annex_with(TEXT("'withdrawn':'%s'%s%s", list, *changes ? "," : "", changes)));
 }
 
 struct pl_roster *roster_after(const struct pl_roster *previous, struct roster_spec spec)
