@@ -2,6 +2,7 @@
 #include "client/approval.h"
 #include "client/internal.h"
 #include "client/update.h"
+#include "client/approvals/spenders.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +37,7 @@ static pl_err deliver(char **out_json, struct pl_app *app, struct pl_approval_sp
     return PL_OK;
 }
 
-static pl_err make(char **out_json, struct pl_app *app, const struct pl_update *u,
+static pl_err make(char **out_json, struct pl_app *app, struct pl_update *u,
                    const struct pl_approval_order *order, bool is_part_of_widening)
 {
     struct pl_approval_vault v[PL_STATEMENT_TARGETS];
@@ -45,6 +46,7 @@ static pl_err make(char **out_json, struct pl_app *app, const struct pl_update *
                                     .is_part_of_widening = is_part_of_widening,
                                     .document = pl_span(order->document, order->document_bytes)};
     PL_TRY(pl_approval_spec_fill(&spec, order));
+    PL_TRY(pl_choose_spenders(&spec, u, app, order->key));
     for (size_t i = 0; i < u->vaults && spec.vaults < PL_STATEMENT_TARGETS; i++) {
         struct pl_approval_vault *at = &v[spec.vaults];
         if (!u->at[i].was)
@@ -97,6 +99,8 @@ pl_err pl_approval_renew(char **out_json, struct pl_app *app, const void *like, 
                                     .vaults = f.vaults,
                                     .document = pl_span(order->document, order->document_bytes)};
     PL_TRY(pl_approval_spec_fill(&spec, order));
+    if (pl_op_is_use(spec.op))
+        memcpy(spec.nonce, f.statement.nonce, PL_COUNTING_START_BYTES);
     spec.is_part_of_widening = spec.op == f.statement.op && !pl_seat_undoes_restriction(&f.at[0]);
     for (size_t i = 0; i < f.vaults; i++) {
         v[i] = (struct pl_approval_vault){.version = f.at[i].act.policy_version,

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HURRY_MS = 500 };
+enum { HURRY_MS = 500, COUNTING_MS = 2000 };
 
 struct recover {
     struct pl_work w; /* first */
@@ -219,6 +219,9 @@ static void try_combine(struct recover *r)
     if (pl_err_code(e) == PL_E_SHARE_CHECK || vendors(r) < r->vendors)
         return; /* more may come */
     r->verdict = e;
+    /* A quota or an approval counts at every holder that answers. */
+    if (!r->w.fan.defers_spares && !r->linger_ms && !r->vendors && !r->lingers)
+        r->linger_ms = COUNTING_MS;
     if (e == PL_OK && r->linger_ms) {
         int64_t until = pl_now_ms() + r->linger_ms;
         if (until < r->w.fan.deadline_ms)

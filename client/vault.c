@@ -2,6 +2,7 @@
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "api/api.h"
 #include "api/protocol.h"
+#include "client/hsm/verdict.h"
 #include "client/hsm/pool.h"
 #include "client/vault_list/list.h"
 #include "client/base/behalf.h"
@@ -356,6 +357,8 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
     snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
              p.has_pointer && p.has_detail ? ": " : "", p.has_detail ? p.detail : "");
     const pl_err e = pl_told_err(pl_api_code_of(pl_span_str(p.code)));
+    if (pl_err_code(e) == PL_E_DENIED && p.has_retry_after)
+        return pl_used_up();
     if (pl_err_code(e) == PL_E_EVIDENCE_TIME || pl_err_code(e) == PL_E_RATLS_EXPIRED)
         out->cause = PL_API_CAUSE_CLOCK;
     else if (out->cause == PL_API_CAUSE_CLOCK && pl_err_code(e) != PL_E_CEREMONY_TERMS)
@@ -423,6 +426,7 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
         return;
     }
     if (good) {
+        vc->fan->defers_spares &= r->spread != 0;
         vc->fan->events->answer(vc, r->body);
         return;
     }

@@ -313,14 +313,13 @@ static pl_err say_changes(struct pl_wr *out, struct tool_seats *s)
     return pl_wr_end(out);
 }
 
-/* Applying a plan without changes confirms that every vault has the policy. */
 static pl_err sort(const struct tool_changing *k)
 {
     struct pl_admin *admin = k->admin;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
     PL_TRY(k->error);
     if (!tool_plan_is_due(admin)) {
-        PL_TRY(pl_admin_apply(admin, NULL));
+        PL_TRY(tool_change_confirm(k));
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     }
     struct tool_seats s = {.admin = admin, .vaults = pl_admin_key(admin)->vaults};

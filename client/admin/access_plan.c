@@ -153,6 +153,7 @@ pl_err pl_admin_plan_edit(struct pl_admin *a, struct pl_access_edit order, pl_ac
     a->plan.summary = a->summary;
     a->remains = e.remains;
     a->widens = edit == pl_access_allow;
+    a->revokes = edit == pl_access_disallow;
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         PL_TRY(pl_update_due(s) ? count_approvals(a, s) : PL_OK);
     return PL_OK;

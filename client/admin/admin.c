@@ -1,5 +1,6 @@
 /* The handle of private/admin.h: opening it, its requests to the vaults, and the key's state. */
 #include "client/admin/overtaken.h"
+#include "client/admin/revocation.h"
 #include "client/base/whole_item.h"
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
@@ -43,7 +44,7 @@ static void forget(struct pl_admin *a)
     a->document = pl_wr_heap(PL_DOCUMENT_BYTES);
     memset(&a->report, 0, sizeof(a->report));
     a->plan = (struct pl_admin_plan){0};
-    a->derived = a->widens = a->remains = false;
+    a->derived = a->widens = a->revokes = a->remains = false;
     a->apply = NULL;
     pl_admin_unlock(a);
 }
@@ -387,6 +388,9 @@ static pl_err send_change(void *arg)
     pl_mean_whole_item(pl_is_whole_item(c->admin->path, &order));
     pl_err e = act[c->change](c->admin->app, &order, &c->admin->report);
     pl_mean_whole_item(false);
+    const bool may_repeat = c->change == PL_HSM_DELETE && pl_err_code(e) == PL_E_KEYS_SOME;
+    if (may_repeat && pl_admin_revoke_if_deleted(c->admin, &c->options) != PL_OK)
+        return pl_admin_leave(c->admin, e);
     if (c->options.resume && pl_err_code(e) == PL_E_KEYS_SOME)
         e = excuse_repetition(c->admin, c->change);
     return pl_admin_leave(c->admin, e);

@@ -38,6 +38,7 @@ struct pl_admin {
     struct pl_wr document;
     bool derived; /* the planned policy was computed from those that the vaults have */
     bool widens;  /* the plan only adds a right */
+    bool revokes; /* it is a restriction, which also counts where it changes nothing */
     bool remains; /* the plan leaves a right that was to be removed */
     char summary[512];
     uint8_t id[32]; /* of the staged profile that the plan is about */

@@ -61,7 +61,7 @@ static const struct verb {
     {"STAGE", NULL, "proposed a build for", CHANGE},
     {"PROMOTE", NULL, "promoted a build for", CHANGE},
     {"RETIRE", NULL, "retired a build from", CHANGE},
-    {"REVOKE", NULL, "dropped a proposed build of", CHANGE},
+    {"REVOKE", NULL, "revoked a proposed build or the approvals for", CHANGE},
     {"DELETE", NULL, "deleted", CHANGE},
     {"RESTORE", NULL, "restored", CHANGE},
     {"DESTROY", NULL, "destroyed", CHANGE},

@@ -4,6 +4,7 @@
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/admin/revocation.h"
 #include "client/base/whole_item.h"
 #include "client/custody/item.h"
 #include "client/earlier/gate.h"
@@ -275,12 +276,17 @@ static pl_err confirm_vaults(struct pl_admin *a)
 
 static pl_err apply_policy(struct pl_admin *a, const struct pl_admin_options *o)
 {
-    const pl_err e = is_due(&a->update) ? change_vaults(a, o) : confirm_vaults(a);
+    const bool due = is_due(&a->update);
+    const pl_err e = due ? change_vaults(a, o) : confirm_vaults(a);
+    uint64_t unchanged = 0;
     for (size_t i = 0; i < a->update.vaults; i++) {
         const struct pl_update_seat *s = &a->update.at[i];
         if (s->next && !pl_update_due(s))
             a->view[i].outcome = s->changed ? PL_ADMIN_CHANGED : PL_ADMIN_ALREADY;
+        unchanged |= (uint64_t)(a->view[i].outcome == PL_ADMIN_ALREADY) << i;
     }
+    if (a->revokes && (due || !o->resume))
+        PL_TRY(pl_admin_revoke_approvals(a, unchanged, o));
     return e;
 }
 
@@ -359,6 +365,7 @@ static pl_err plan_policy(struct pl_admin *a, const struct pl_policy_spec *spec)
         const struct pl_update_seat *s = &a->update.at[i];
         PL_REQUIRE(!pl_update_due(s) || !changes_migration(s->was, s->next), POLICY_MIGRATES);
     }
+    a->revokes = spec->policy.n && !is_due(&a->update);
     offer_plan(a);
     return PL_OK;
 }

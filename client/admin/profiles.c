@@ -3,6 +3,7 @@
  * Each call decides what to send from what the vaults hold now, so a call that was interrupted at
  * any point can be repeated, and does what is left. */
 #include "client/admin/profiles.h"
+#include "client/admin/revocation.h"
 #include "client/earlier/gate.h"
 #include "policy/staged.h"
 #include "policy/transfer.h"
@@ -411,8 +412,12 @@ static pl_err apply_retire(struct pl_admin *a, const struct pl_admin_options *o)
             settle(a, i, PL_ADMIN_ABSENT);
     }
     PL_TRY(send_retire(a, o, quoted, skip));
-    for (size_t i = 0; i < a->info.vaults; i++)
+    uint64_t unchanged = 0;
+    for (size_t i = 0; i < a->info.vaults; i++) {
         a->update.at[i].changed = a->view[i].outcome == PL_ADMIN_RETIRED;
+        unchanged |= (uint64_t)(skip[i] && !o->resume) << i;
+    }
+    (void)!pl_admin_revoke_approvals(a, unchanged, o); /* the report has each vault's failure */
     return PL_OK;
 }
 

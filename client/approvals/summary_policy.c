@@ -347,7 +347,7 @@ static const struct {
 } rewordings[] = {
     {" Who joins is meant here:", " The new policy says this about the principals that it adds:"},
     {" replicas, each of which counts its own quotas",
-     " replicas, each with its own quotas (this number does not limit shares)"},
+     " replicas, which divide its quotas (this number does not limit shares)"},
 };
 
 /* Appends the first rewording or character of `words`, and returns how many bytes that covers. */

@@ -7,6 +7,7 @@
 #include "client/hsm/pool.h"
 #include "client/hsm/route.h"
 #include "client/hsm/silence.h"
+#include "client/hsm/verdict.h"
 #include "client/vault_list/list.h"
 #include "policy/holds/numbered.h"
 
@@ -50,6 +51,13 @@ static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
         pl_route_fail(all, x, why);
 }
 
+/* Each replica has a part of a quota. */
+static bool may_have_room(const struct pl_exchange *x, const struct pl_report_vault *seen)
+{
+    return seen->why == pl_used_up() &&
+           pl_count_bits(x->failed | UINT64_C(1) << x->at) < x->replicas;
+}
+
 /* Another replica is tried only if the cause lies with this vault and not with the request. */
 static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
                        const struct pl_report_vault *seen)
@@ -63,7 +71,7 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
         x->absent |= UINT64_C(1) << x->at;
         x->failed = x->absent; /* the outcome is that of the other replicas */
         pl_channels_route(ch->all, x);
-    } else if (x->replicas > 1 && pl_replica_is_outdated(x, code)) {
+    } else if (x->replicas > 1 && (pl_replica_is_outdated(x, code) || may_have_room(x, seen))) {
         x->refusal = seen->why;
         x->refused_at = x->at;
         pl_route_fail_over(ch->all, x, seen);

@@ -1,6 +1,7 @@
 /* Sending one request through the engine, and waiting for its result. */
 #include "client/hsm/channel.h"
 #include "client/hsm/round.h"
+#include "client/hsm/verdict.h"
 #include "client/vault_list/team.h"
 #include "policy/data_owner.h"
 
@@ -136,7 +137,8 @@ pl_err pl_hsm_at_one_replica(const struct pl_hsm_key *key, const struct pl_hsm_o
     for (uint64_t tried = 0;;) {
         const pl_err e = step(arg, &key->replica[chosen]);
         tried |= UINT64_C(1) << chosen;
-        if (e == PL_OK || !pl_err_is_outage(e) || pl_count_bits(tried) == key->replicas)
+        const bool may_differ = e == pl_used_up() || (e != PL_OK && pl_err_is_outage(e));
+        if (!may_differ || pl_count_bits(tried) == key->replicas)
             return e;
         struct pl_failure at_replica;
         pl_failure_keep(&at_replica, e);

@@ -2,7 +2,9 @@
 #include "base/message.h"
 #include "client/hsm/failover.h"
 #include "client/hsm/silence.h"
+#include "client/hsm/verdict.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { BACKLOG_MAX = 1024 }; /* of dispensable requests that wait for a slow vault */
@@ -206,7 +208,11 @@ void pl_route_fail_over(struct pl_channels *all, struct pl_exchange *x,
     } else if (x->refusal) {
         x->at = x->refused_at;
         x->diagnosis = (struct pl_diagnosis){0};
-        pl_route_fail(all, x, x->refusal);
+        struct pl_report_vault refusal = {.why = x->refusal};
+        if (x->refusal == pl_used_up())
+            (void)snprintf(refusal.detail, sizeof(refusal.detail),
+                           "a quota is used up at each replica that answers");
+        pl_route_fail_with(all, x, refusal);
     } else if (is_redial_due(all->hsm, x) && pl_route_delay(all, x, PL_REDIAL_MS, seen->why)) {
         x->failed = x->absent;
     } else {

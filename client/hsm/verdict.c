@@ -35,6 +35,12 @@ static const struct pl_site lacks_copy = {PL_E_DENIED, 0, "vault", false};
 
 bool pl_lacks_copy(pl_err e) { return e == &lacks_copy; }
 
+pl_err pl_used_up(void)
+{
+    static const struct pl_site used_up = {PL_E_DENIED, 0, "vault", false};
+    return &used_up;
+}
+
 struct pl_judged pl_judge(pl_err e, enum pl_api_cause cause, bool is_successor)
 {
     /* A member that a creation has passed over is like one that is away: a hold stops it from the

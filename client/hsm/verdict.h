@@ -45,6 +45,8 @@ static inline struct pl_judged pl_judge_result(const struct pl_hsm_result *r, bo
 /* Whether pl_judge() has made this error of an answer that the vault has no such key, or none that
  * the caller may know of. */
 bool pl_lacks_copy(pl_err e);
+/* The DENIED of a vault that has no room in a quota. Another replica may still have some. */
+pl_err pl_used_up(void);
 
 /* Whether the vault has given no verdict on the request, but may do so later. */
 static inline bool pl_is_away(enum pl_standing s) { return s >= PL_STANDING_UNKNOWN; }

@@ -139,7 +139,8 @@ static pl_err decision(const struct pl_hsm_result *answer)
     return strcmp(m.code, "ok") == 0 ? PL_OK : pl_told_err(pl_api_code_of(pl_span_str(m.code)));
 }
 
-static void judge_access(struct drill *d, size_t i, pl_err e)
+/* Some holders may have no part of a quota left, or none at all, while others serve the key. */
+static void judge_access(struct drill *d, size_t i, pl_err e, bool others_serve)
 {
     const struct pl_observed *o = &d->survey.at[i];
     struct pl_holder_health *v = &d->entry->copy[i].holder;
@@ -149,7 +150,7 @@ static void judge_access(struct drill *d, size_t i, pl_err e)
     else if (o->error != PL_OK)
         pl_holder_fail(v, e, "it does not hold the key, or the caller may not describe it");
     else if (pl_observed_allows(o, d->entry->key.operation))
-        pl_holder_fail(v, e, "a quota is used up");
+        pl_holder_fail(v, others_serve ? PL_OK : e, "a quota is used up");
     else if (d->order.require_access)
         pl_holder_fail(v, e, "the policy does not allow it to this caller, or needs approvals");
 }
@@ -168,9 +169,13 @@ static pl_err explain(struct drill *d, uint64_t vaults, bool witnessed)
                                                    .body = pl_span_str(body),
                                                    .deadline_ms = d->survey.deadline_ms};
     PL_TRY(pl_round_run(&r, d->hsm));
+    size_t serving = 0;
+    for (size_t i = 0; i < d->survey.n; i++)
+        serving += r.answer[i] && decision(r.answer[i]) == PL_OK;
+    const bool others_serve = d->d.type != PL_KEY_RAW_SHARE && serving >= d->d.m.k;
     for (size_t i = 0; i < d->survey.n; i++)
         if (r.answer[i])
-            judge_access(d, i, decision(r.answer[i]));
+            judge_access(d, i, decision(r.answer[i]), others_serve);
     return PL_OK;
 }
 

@@ -1,4 +1,5 @@
 #include "client/repair/trial.h"
+#include "policy/rights.h"
 #include "threshold/threshold.h"
 
 /* No protocol gives this text a meaning, and the signature is discarded. */
@@ -80,14 +81,6 @@ static void try_members(struct trial *t, enum pl_hsm_op op, pl_member_set member
     }
 }
 
-static bool is_counted(const struct pl_policy *p, enum pl_op op)
-{
-    for (size_t i = 0; i < pl_policy_quotas(p); i++)
-        if (pl_policy_quota(p, i)->ops >> op & 1)
-            return true;
-    return false;
-}
-
 /* The ready members at which the caller may do this, and no quota would count it. */
 static pl_member_set free_to_use(const struct pl_health_entry *e, const struct pl_survey *s,
                                  enum pl_op op)
@@ -95,7 +88,7 @@ static pl_member_set free_to_use(const struct pl_health_entry *e, const struct p
     pl_member_set members = 0;
     for (size_t i = 0; i < s->n; i++)
         if (e->copy[i].holder.ready && pl_observed_allows(&s->at[i], pl_op_row(op)->word) &&
-            s->at[i].policy && !is_counted(s->at[i].policy, op))
+            s->at[i].policy && !(pl_policy_counted_ops(s->at[i].policy) & PL_OP_BIT(op)))
             members |= (pl_member_set)1 << i;
     return members;
 }

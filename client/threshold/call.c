@@ -271,6 +271,14 @@ static pl_err check_recipient(const struct joint *j, size_t m)
     return PL_OK;
 }
 
+static bool names_vault(const struct pl_statements *s)
+{
+    for (size_t i = 0; i < s->file->vaults; i++)
+        if (memcmp(s->file->at[i].act.vault_id, s->vault->place.vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
 static pl_err write_request(struct joint *j, size_t m)
 {
     struct member *member = &j->member[m];
@@ -278,6 +286,7 @@ static pl_err write_request(struct joint *j, size_t m)
     const struct pl_statements *s = member->statements;
     const size_t size = j->items * (sizeof(*e.item) + PL_ITEM_ROOM);
     PL_REQUIRE(!(j->key->excluded & pl_bit(m)), CALL_ARGUMENT);
+    PL_REQUIRE(!s || names_vault(s), STATEMENT_TARGET);
     PL_TRY(check_recipient(j, m));
     PL_REQUIRE((e.item = malloc(size)), NO_MEMORY);
     struct pl_wr room = pl_wr_fixed(e.item + j->items, j->items * PL_ITEM_ROOM);

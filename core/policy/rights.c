@@ -28,6 +28,14 @@ uint64_t pl_policy_approved_ops(const struct pl_policy *p)
     return ops;
 }
 
+uint64_t pl_policy_counted_ops(const struct pl_policy *p)
+{
+    uint64_t ops = 0;
+    for (size_t i = 0; i < pl_policy_quotas(p); i++)
+        ops |= pl_policy_quota(p, i)->ops;
+    return ops;
+}
+
 uint64_t pl_policy_guard_by(const struct pl_policy *p, enum pl_guard g)
 {
     return pl_guard_of(p, g).by;

@@ -17,6 +17,8 @@ struct pl_rule_info pl_policy_rule(const struct pl_policy *p, size_t i);
 uint64_t pl_policy_never(const struct pl_policy *p);
 /* The operations that some rule allows with approvals or a step-up, which a use spends. */
 uint64_t pl_policy_approved_ops(const struct pl_policy *p);
+/* The operations that some quota counts. */
+uint64_t pl_policy_counted_ops(const struct pl_policy *p);
 
 /* Whom an entry of `mutability`, or its default, names under `by`. */
 uint64_t pl_policy_guard_by(const struct pl_policy *p, enum pl_guard g);

@@ -259,6 +259,9 @@ static enum pl_op stronger_operation(const struct pl_vault *v, const struct pl_t
 {
     if (t->call.op == PL_OP_REPLICATE && t->version) /* only a holder can open that parcel */
         return PL_OP_ROTATE;
+    /* Whoever may delete a key, or retire its versions, may also repeat that. */
+    if (t->call.op == PL_OP_REVOKE && t->record && pl_span_zero(PL_ARR(t->call.staged)))
+        return t->record->state == PL_STATE_DELETED ? PL_OP_DELETE : PL_OP_ROTATE;
     return pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
 }
 

@@ -384,11 +384,6 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     return is_typed(r) ? write_typed_key(body, &m, r, t->call.copies) : pl_api_write_key(body, &m);
 }
 
-static bool shows_restrictions(const struct pl_turn *t, const struct record *r)
-{
-    return pl_roster_numbers_holds(t->roster) && pl_copy_can_be_held(r);
-}
-
 static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
@@ -404,7 +399,7 @@ static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,
     PL_TRY(t->call.voucher ? pl_policy_voucher_offer(&voucher, t, env) : PL_OK);
     struct pl_api_policy m = {.pending = is_pending(p->record, env),
                               .policy = pl_policy_text(policy),
-                              .has_restrictions = shows_restrictions(t, p->record),
+                              .has_restrictions = !pl_record_grant(p->record),
                               .restrictions = pl_record_restrictions(p->record),
                               .version = p->record->policy_version,
                               .has_voucher = voucher.n > 0,

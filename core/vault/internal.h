@@ -713,6 +713,7 @@ struct pl_turn {
     uint64_t consented;   /* owners who agreed to the birth of the key that its creator asks for */
     unsigned statements, requests, approvals, consents, counted, taps;
     unsigned naming_restrictions; /* requests and approvals for a new policy */
+    bool has_uncounted_approval;  /* one does not name the copy's restrictions */
     struct tap tap[PL_STATEMENTS_MAX];
     struct proofs {
         struct pl_statement statement[PL_STATEMENTS_MAX];

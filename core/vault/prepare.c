@@ -639,8 +639,10 @@ static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
         PL_TRY(pl_member_allows(t));
     if (pl_op_is_use(t->asked)) /* also when it is only explained, as in a drill */
         PL_TRY(pl_type_available(env->crypto, b->type));
-    if (pl_op_is_use(t->call.op))
-        return pl_prepare_uses(t, env);
+    if (pl_op_is_use(t->call.op)) {
+        PL_TRY(pl_prepare_uses(t, env));
+        return t->use.member ? pl_member_check_approvals(t, env) : PL_OK;
+    }
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
         return pl_prepare_transfer(t, env);
     if (t->call.op == PL_OP_ROTATE)

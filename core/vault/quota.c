@@ -1,5 +1,7 @@
 /* Quotas: who has room, what an operation uses up, what a key's windows hold. And counters of
  * passkeys, which are kept beside these. */
+#include "threshold/counting.h"
+#include "vault/member/member.h"
 #include "vault/records/kv_key.h"
 #include "vault/ops/ops.h"
 #include "vault/internal.h"
@@ -116,16 +118,50 @@ static struct pl_quota_use use_of(const struct uses *u, const struct counted *n,
     return (struct pl_quota_use){u->at[at].ends_s - q->per_s, u->at[at].used};
 }
 
+static const uint8_t first[PL_COUNTING_START_BYTES];
+
+/* The replicas divide a quota, and those with the lowest ids get the remainder. A holder that has
+ * left the team keeps its part until a repair replaces it, but gets none of the remainder. */
+static uint32_t replicas_part(const struct pl_vault *v, const struct pl_turn *t, uint32_t max)
+{
+    const struct pl_span others = pl_record_holders(t->record);
+    const size_t n = others.n / HOLDER_BYTES + 1;
+    const bool follows_roster = t->roster && pl_record_is_authoritys(t->record);
+    size_t rank = 0;
+    for (size_t at = 0; at < others.n; at += HOLDER_BYTES)
+        if (!follows_roster || pl_roster_vault(t->roster, others.p + at))
+            rank += memcmp(others.p + at, v->self.vault_id, HOLDER_BYTES) < 0;
+    return (uint32_t)(max / n + (rank < max % n));
+}
+
+/* How many of a quota's uses this vault may serve. Every holder makes a change, so each counts all
+ * of those. */
+static uint32_t part_of(const struct pl_vault *v, const struct pl_turn *t, uint32_t max)
+{
+    struct member m;
+    if (!t->record || !(pl_op_is_use(t->asked) || t->asked == PL_OP_EXPORT))
+        return max;
+    if (!t->record->birth.typed.threshold)
+        return replicas_part(v, t, max);
+    const bool serves = pl_member_read(&m, t->record) != PL_OK ||
+                        pl_member_serves_counted(&m, v->self.vault_id, first);
+    return serves ? max : 0;
+}
+
 void pl_ask_quotas(const struct pl_vault *v, struct pl_turn *t)
 {
     const struct uses *u = uses_of(v, t->call.handle);
     struct pl_interval now = now_of(u, t->change.now);
     for (unsigned i = 0; i < t->counted; i++) {
         struct counted *n = &t->proofs->counted[i];
-        const struct pl_quota *q = pl_policy_quota(t->policy->policy, n->quota);
+        struct pl_quota part = *pl_policy_quota(t->policy->policy, n->quota);
+        const struct pl_quota *q = &part;
+        part.max = part_of(v, t, part.max);
         struct pl_quota_use use = use_of(u, n, q, now);
-        /* What was done already is told, not done. */
-        enum pl_tri room = t->answered ? PL_TRUE : pl_quota_room(q, &use, now);
+        enum pl_tri room = part.max ? pl_quota_room(q, &use, now) : PL_FALSE;
+        if (t->answered) /* what was done already is told, not done */
+            room = PL_TRUE;
+        n->has_no_part = part.max == 0;
         t->facts.room_is[n->quota] |= room == PL_TRUE ? n->who : 0;
         t->facts.room_maybe[n->quota] &= room == PL_UNKNOWN ? UINT64_MAX : ~n->who;
         n->full = room != PL_TRUE;
@@ -210,27 +246,40 @@ static const struct counted *opens_last(const struct pl_turn *t, uint64_t who)
 }
 
 /* Were there room, it would be allowed through these principals: whoever gets it first counts. */
-bool pl_tell_quota(const struct pl_turn *t, struct pl_wr *out)
+static const struct counted *opens_first(const struct pl_turn *t)
 {
     struct pl_facts f = t->facts;
-    const struct counted *first = NULL;
-    if (t->counted == 0)
-        return false;
+    const struct counted *found = NULL;
     memset(f.room_is, 0xff, sizeof(f.room_is));
     uint64_t who = pl_policy_evaluate(t->policy->policy, &f, NULL).charged;
     for (; who; who &= who - 1) {
         const struct counted *n = opens_last(t, who & -who);
-        first = n && (!first || n->opens_s < first->opens_s) ? n : first;
+        found = n && (!found || n->opens_s < found->opens_s) ? n : found;
     }
-    if (!first)
+    return found;
+}
+
+bool pl_tell_quota(uint32_t *out_retry_after_s, struct pl_wr *out, const struct pl_turn *t)
+{
+    enum { RETRY_AFTER_MAX_S = 7 * 24 * 3600 }; /* that a problem document can state */
+    const struct counted *full = t->counted ? opens_first(t) : NULL;
+    if (!full)
         return false;
     char at[PL_TIME_LEN + 1];
-    pl_time_format(at, first->opens_s);
     pl_wr_str(out, "the quota \"");
-    pl_wr_str(out, pl_policy_quota(t->policy->policy, first->quota)->id);
-    pl_wr_str(out, first->opens_s == INT64_MAX ? "\" cannot be checked while the time is uncertain"
-                                               : "\" is used up until ");
-    pl_wr_str(out, first->opens_s == INT64_MAX ? "" : at);
+    pl_wr_str(out, pl_policy_quota(t->policy->policy, full->quota)->id);
+    *out_retry_after_s = RETRY_AFTER_MAX_S;
+    if (full->has_no_part) {
+        pl_wr_str(out, "\" is used up, or its rest is at a vault that does not answer");
+    } else if (full->opens_s == INT64_MAX) {
+        pl_wr_str(out, "\" cannot be checked while the time is uncertain");
+    } else {
+        pl_time_format(at, full->opens_s);
+        pl_wr_str(out, "\" is used up until ");
+        pl_wr_str(out, at);
+        if (full->opens_s - t->change.now.earliest_s < RETRY_AFTER_MAX_S - 1)
+            *out_retry_after_s = (uint32_t)(full->opens_s - t->change.now.earliest_s) + 1;
+    }
     return true;
 }
 

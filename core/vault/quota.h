@@ -33,6 +33,7 @@ struct uses {
 struct counted {
     uint8_t id[WINDOW_ID], quota;
     bool twin, full;
+    bool has_no_part; /* the key's other holders serve all its uses */
     uint64_t who; /* its bit; all bits for a quota by key */
     int64_t opens_s;
 };
@@ -49,7 +50,8 @@ void pl_ask_counters(const struct pl_vault *v, struct pl_turn *t);
 PL_CHECKED pl_err pl_prepare_quotas(struct pl_turn *t, struct pl_crypto *c);
 void pl_ask_quotas(const struct pl_vault *v, struct pl_turn *t);
 PL_CHECKED pl_err pl_charge_quotas(const struct pl_vault *v, struct pl_turn *t);
-bool pl_tell_quota(const struct pl_turn *t, struct pl_wr *out); /* false: it was no quota */
+/* False, with both outputs unchanged, if it was no quota. */
+bool pl_tell_quota(uint32_t *out_retry_after_s, struct pl_wr *out, const struct pl_turn *t);
 /* For state.c and snapshot.c. */
 PL_CHECKED pl_err pl_uses_reserve(struct pl_vault *v, const struct change *ch);
 void pl_uses_apply(struct pl_vault *v, const struct change *ch, uint64_t index);

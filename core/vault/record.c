@@ -194,6 +194,8 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
         return PL_OK;
     if (r->state == PL_STATE_FROZEN && restores_frozen(r, op))
         return PL_OK;
+    if (op == PL_OP_REVOKE && r->state != PL_STATE_PREPARED && !pl_record_grant(r))
+        return PL_OK;
     if (pl_owned_keeps_state(r, op))
         return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));

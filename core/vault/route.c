@@ -20,6 +20,8 @@ static const struct route routes[] = {
     {"GET", "profiles", PL_OP_READ_POLICY},
     /* Another view of the key. */
     {"GET", "ceremony", PL_OP_DESCRIBE},
+    /* Without a profile's id, it revokes the approvals so far. */
+    {"DELETE", "approvals", PL_OP_REVOKE},
     /* The ceremony of a split secret. */
     {"POST", "rebuild", PL_OP_CEREMONY},
 };

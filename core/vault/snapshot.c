@@ -407,7 +407,7 @@ static void write_renewed(struct pl_frozen *f, const struct record *r)
 
 static void write_restricted(struct pl_frozen *f, const struct record *r)
 {
-    if (!r->restricted || !pl_roster_numbers_holds(pl_chain_head(&f->rosters)))
+    if (!r->restricted)
         return;
     const size_t from = begin_item(&f->item, TAG_RESTRICTED);
     pl_wr_be64(&f->item, r->restricted);

@@ -172,6 +172,8 @@ pl_err pl_prepare_staged(struct pl_turn *t, const struct pl_env *env, const char
     memcpy(t->change.staged.id, t->act.params.document_sha256, 32);
     if (t->call.op == PL_OP_STAGE)
         return propose(t, env, s, n);
+    if (t->asked == PL_OP_REVOKE && pl_span_zero(PL_ARR(t->change.staged.id)))
+        return PL_OK;
     PL_TRY(pl_prepare_version(t));
     PL_REQUIRE(one || t->asked != PL_OP_REVOKE, STAGED_NONE);
     return t->asked == PL_OP_REVOKE ? PL_OK : another_policy(t, env, one, profile);

@@ -276,11 +276,12 @@ void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t ind
     v->next = NULL;
 }
 
-/* When the next state lapses. A deleted key can be restored for a week, and freezing a revived copy
- * again does not give it more time. */
+/* When the next state lapses. A deleted key can be restored for a week. Neither that nor a revived
+ * copy gets more time from a repeated restriction. */
 static int64_t state_ends(const struct record *r, enum pl_state next, struct pl_interval now)
 {
-    if (next == PL_STATE_PREPARED || (next == PL_STATE_FROZEN && r->state == PL_STATE_FROZEN))
+    const bool stays = next == r->state && (next == PL_STATE_FROZEN || next == PL_STATE_DELETED);
+    if (next == PL_STATE_PREPARED || stays)
         return r->ends_s;
     return next == PL_STATE_DELETED ? pl_ends_after(now, PL_TOMBSTONE_S) : INT64_MAX;
 }
@@ -314,11 +315,16 @@ static bool is_owners_change(const struct record *r, const struct change *ch)
            ch->op != PL_OP_CEREMONY && !same;
 }
 
+static bool revokes_approvals(const struct change *ch)
+{
+    return ch->op == PL_OP_REVOKE && pl_span_zero(PL_ARR(ch->staged.id));
+}
+
 /* Statements name the version of the policy anyway. A rotation that adds no version sets the
  * minimum version. */
 static bool is_restriction(const struct change *ch)
 {
-    return ch->op == PL_OP_FREEZE || ch->op == PL_OP_DELETE ||
+    return ch->op == PL_OP_FREEZE || ch->op == PL_OP_DELETE || revokes_approvals(ch) ||
            (ch->kind == PL_ENTRY_ROTATE && !ch->use.version);
 }
 
@@ -362,9 +368,10 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     copy->state = next;
     if (is_restriction(ch))
         copy->restricted = copy->version;
-    copy->birth.awaits_confirmation = false;
-    copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
-                                 pl_roster_takes_holds(pl_chain_head(&v->rosters));
+    copy->birth.awaits_confirmation &= revokes_approvals(ch);
+    if (next != r->state)
+        copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
+                                     pl_roster_takes_holds(pl_chain_head(&v->rosters));
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */

@@ -104,10 +104,19 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
         t->policy->refs++;
 }
 
+/* A replica serves alone, so by default it must first learn from its witnesses whether it has missed
+ * a restriction. A host must not be able to erase a use from a quota either. */
+static uint32_t allowance_of(const struct pl_turn *t)
+{
+    const struct pl_lifecycle *life = pl_policy_lifecycle(t->record->policy->policy);
+    const bool waits =
+        pl_op_is_use(t->call.op) && (!t->record->birth.typed.threshold || t->counted);
+    return waits && !life->has_unwitnessed_max ? 0 : life->unwitnessed_max;
+}
+
 uint32_t pl_turn_ahead(const struct pl_turn *t)
 {
-    uint32_t most = t->record ? pl_policy_lifecycle(t->record->policy->policy)->unwitnessed_max
-                              : PL_UNWITNESSED_MAX;
+    uint32_t most = t->record ? allowance_of(t) : PL_UNWITNESSED_MAX;
     most = t->change.spends ? 0 : most; /* what is good once is not good again */
     /* Only a round of witnesses confirms the time by which such a use was decided. */
     if (pl_op_is_use(t->call.op) && t->record && t->config->time != PL_TIME_HOST &&
@@ -120,12 +129,16 @@ uint32_t pl_turn_ahead(const struct pl_turn *t)
     return most;
 }
 
-/* Each replica counts its own quotas, and a condition on the vault may exclude some of them. */
+/* Each replica has its own part of a quota, and a condition on the vault may exclude some of them. */
 uint32_t pl_turn_spread(const struct pl_turn *t)
 {
-    if (!pl_op_is_use(t->call.op) || !t->record)
+    if (!t->record)
         return 0;
     const struct pl_policy *p = t->record->policy->policy;
+    if (t->call.op == PL_OP_EXPORT && t->record->birth.type == PL_KEY_RAW_SHARE)
+        return t->counted == 0;
+    if (!pl_op_is_use(t->call.op))
+        return 0;
     const struct typed *typed = &t->record->birth.typed;
     if (!typed->replicated || pl_policy_quotas(p) || pl_policy_hangs_on(p, PL_BELIEF_LABELS))
         return 0;
@@ -220,7 +233,7 @@ static void explain_refusal(struct pl_turn *t, struct pl_told *told)
         pl_err_code(pl_record_fits(t->record, t->asked)) == PL_E_KEY_NOT_EXPORTABLE;
     if (unexportable) /* no change of the policy would help */
         pl_wr_str(&why, pl_code_text(PL_E_KEY_NOT_EXPORTABLE));
-    if (unexportable || pl_tell_quota(t, &why))
+    if (unexportable || pl_tell_quota(&told->retry_after_s, &why, t))
         t->why.text[why.n] = 0;
     else if (t->facts.retired && !t->facts.build)
         explain_retirement(t);

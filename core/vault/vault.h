@@ -401,6 +401,7 @@ struct pl_told {
     enum pl_api_cause cause; /* 0: none */
     const uint8_t *culprit;  /* a vault's id; NULL: none */
     bool approvable;
+    uint32_t retry_after_s; /* 0 unless only a quota denies the request */
     bool numbered; /* the caller has filled number, by pl_turn_number */
     uint8_t number[PL_NUMBER_BYTES];
 };

@@ -81,7 +81,8 @@ uint64_t pl_turn_holds(const struct pl_turn *t)
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)
 {
     const bool look = may_run_ahead(t->call.op) && !t->call.explain;
-    return away && look && t->change.spends > 0 && pl_turn_known(t);
+    const bool uses_up = t->change.spends > 0 || (t->counted > 0 && pl_turn_ahead(t) == 0);
+    return away && look && uses_up && pl_turn_known(t);
 }
 
 struct pl_wait pl_wait_hold(const struct pl_known *k)

@@ -76,7 +76,7 @@ bool pl_wait_continues(const struct pl_turn *t);
  * of a key, since withholding another would prevent nothing. */
 uint64_t pl_turn_roster(const struct pl_turn *t);
 uint64_t pl_turn_holds(const struct pl_turn *t);
-/* Would it use up what is good once, and then be refused for want of witnesses? */
+/* Would it use up a statement or a quota, and then be refused for want of witnesses? */
 bool pl_wait_in_vain(const struct pl_turn *t, bool away);
 /* For a head that nobody has seen yet. */
 struct pl_wait pl_wait_hold(const struct pl_known *k);

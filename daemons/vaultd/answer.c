@@ -45,6 +45,8 @@ struct pl_told told_compatibly(struct pl_told told)
 static void put_causes(struct pl_api_problem *p, const struct pl_told *told)
 {
     p->has_approvable = p->approvable = told->approvable;
+    p->has_retry_after = told->retry_after_s != 0;
+    p->retry_after = told->retry_after_s;
     p->has_cause = told->cause != 0;
     p->cause = told->cause;
     p->has_culprit = told->culprit != NULL;

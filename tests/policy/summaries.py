@@ -105,7 +105,7 @@ def reworded(passage):
     passage = re.sub(r'^It WIDENS (\S*)\. Gone:', r'It removes \1, which may WIDEN access. The old policy says:',
                      passage)
     return passage.replace('each of which counts its own quotas',
-                           'each with its own quotas (this number does not limit shares)')
+                           'which divide its quotas (this number does not limit shares)')
 
 
 def main():

@@ -355,7 +355,9 @@ static void openapi(struct pl_wr *out, bool registry)
                "refused. Lengths of text count UTF-8 bytes. A successful use of a replicated key "
                "has "
                "the header pleiad-spread if its calls may go to any replica. The value is a number "
-               "that is equal at replicas with the same usable versions. Pleiad's programs name "
+               "that is equal at replicas with the same usable versions. An exported share "
+               "has that header unless a quota counts it, in which case a reader asks all holders. "
+               "Pleiad's programs name "
                "their protocol in the header pleiad-features. Any other client leaves that header "
                "out, and sends a user-agent.");
     pl_jw_close(&j, '}');

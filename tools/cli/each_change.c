@@ -38,6 +38,13 @@ bool tool_plan_is_due(const struct pl_admin *admin)
     return due;
 }
 
+pl_err tool_change_confirm(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    const bool has_files = tool_use_option(t, "approval") || tool_use_option(t, "out");
+    return pl_admin_apply(k->admin, &(struct pl_admin_options){.resume = has_files});
+}
+
 /* ---- Applying -------------------------------------------------------------------------------- */
 
 /* A list counts a vault that has made the change before as done. For one key it is a refusal. */

@@ -105,6 +105,9 @@ struct pl_admin_options tool_change_options(const struct tool_changing *k);
 PL_CHECKED pl_err tool_change_request(struct pl_approval **out, const struct tool_changing *k,
                                       const char *op);
 bool tool_plan_is_due(const struct pl_admin *admin); /* at any vault */
+/* Applies a plan that is due at no vault, which confirms that each has its result. It repeats a
+ * restriction, unless the command only writes or presents requests. */
+PL_CHECKED pl_err tool_change_confirm(const struct tool_changing *k);
 /* tool_each_set() for the key. */
 pl_err tool_change_set(const struct tool_changing *k, enum tool_outcome outcome, const char *text);
 PL_CHECKED pl_err tool_change_file(char out[static PL_HSM_PATH_SIZE],

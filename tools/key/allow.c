@@ -28,11 +28,10 @@ static void note_unfit(const struct tool *t, uint64_t unfit)
                       pl_op_row((enum pl_op)op)->word);
 }
 
-/* Applying a plan without changes confirms that every vault has the policy. */
 static pl_err sort(const struct tool_changing *k)
 {
     const pl_err why = k->error == PL_OK && !tool_plan_is_due(k->admin)
-                           ? pl_admin_apply(k->admin, NULL)
+                           ? tool_change_confirm(k)
                            : k->error;
     if (why != PL_OK)
         return tool_access_failed(k->each, k->key, why);

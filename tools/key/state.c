@@ -5,6 +5,7 @@
 #include "private/deletions.h"
 #include "private/holds.h"
 #include "private/repairers.h"
+#include "private/revocation.h"
 #include "private/team.h"
 #include "tools/cli/failures.h"
 #include "tools/cli/later.h"
@@ -266,8 +267,12 @@ static pl_err sort(const struct tool_changing *k)
     if (lacks_name(k))
         return tool_change_set(k, TOOL_KEY_PLANNED,
                                "Give them their names back, if those are free.");
-    if (k->key->has_it && !resends)
+    if (k->key->has_it && !resends) {
+        const struct pl_admin_options options = tool_change_options(k);
+        if (change == PL_HSM_DELETE && !tool_use_option(k->each->t, "out"))
+            PL_TRY(pl_admin_repeat_deletion(k->admin, &options));
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    }
     return tool_change_set(k, TOOL_KEY_PLANNED, c->effect);
 }
 

@@ -594,8 +594,9 @@ static pl_err sort_retirement(const struct tool_changing *k)
         return tool_change_set(k, TOOL_KEY_PLANNED,
                                "They can no longer be moved or replicated to such vaults.");
     PL_TRY(tool_all_answered(pl_admin_report(k->admin))); /* a silent vault may have it */
-    if (k->key->descriptor) /* and so may another generation, which an empty plan reaches too */
-        PL_TRY(pl_admin_apply(k->admin, NULL));
+    /* So may another generation, which an empty plan reaches too. */
+    if (k->key->descriptor || k->key->named)
+        PL_TRY(tool_change_confirm(k));
     return tool_change_set(k, TOOL_KEY_SKIPPED, "");
 }
 

@@ -1,5 +1,6 @@
 /* Which numbered holds a request leaves, and what they forbid. */
 #include "vault/holds/numbered.h"
+#include "policy/team/annex.h"
 
 #include <string.h>
 
@@ -64,8 +65,9 @@ bool pl_freeze_may_replace_deletion(const struct pl_vault *v, const struct pl_tu
 void pl_numbered_count_statement(struct pl_turn *t, struct pl_crypto *c,
                                  const struct pl_statement *s)
 {
-    if (t->asked == PL_OP_UPDATE_POLICY)
-        t->naming_restrictions += pl_statement_names_restrictions(c, s, &t->act);
+    const bool names = pl_statement_names_restrictions(c, s, &t->act);
+    t->naming_restrictions += names && t->asked == PL_OP_UPDATE_POLICY;
+    t->has_uncounted_approval |= !names && s->typ == PL_TYP_APPROVAL;
 }
 
 /* ---- What holds forbid ----------------------------------------------------------------------- */
@@ -93,8 +95,22 @@ static pl_err check_heir(struct pl_turn *t, const struct record *predecessor)
     return PL_OK;
 }
 
+static bool undoes_restriction(const struct pl_turn *t)
+{
+    const enum pl_op op = t->asked;
+    if (op == PL_OP_ROTATE)
+        return t->version && t->version < t->record->birth.typed.min_version;
+    return op == PL_OP_UNFREEZE || op == PL_OP_RESTORE || op == PL_OP_PROMOTE ||
+           (op == PL_OP_UPDATE_POLICY && !t->facts.narrows);
+}
+
 pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
 {
+    /* Its requester could otherwise keep an approval valid through every restriction. */
+    if (t->has_uncounted_approval && pl_roster_is_upgraded(t->roster) &&
+        pl_copy_can_be_held(t->record) && undoes_restriction(t))
+        return pl_turn_refuse(t, PL_FAIL(STATEMENT_TARGET),
+                              "the approval does not name the key's restrictions; request it again");
     const struct record *predecessor = find_predecessor(v, t);
     if (predecessor)
         return check_heir(t, predecessor);

@@ -1,3 +1,4 @@
+#include "threshold/counting.h"
 #include "vault/member/member.h"
 #include "threshold/rsa.h"
 
@@ -55,6 +56,26 @@ pl_err pl_member_read(struct member *out, const struct record *r)
     PL_REQUIRE(out->number <= out->of.n, ENTRY_BODY);
     if (out->of.format == 1)
         out->of.epochs = count_epochs(r);
+    return PL_OK;
+}
+
+bool pl_member_serves_counted(const struct member *m, const uint8_t vault_id[static 32],
+                              const uint8_t *start)
+{
+    const struct pl_span ids = pl_span(m->of.ids.p, (size_t)32 * pl_membership_present(&m->of));
+    return !m->number ||
+           pl_counting_rank(ids, vault_id, start) < pl_counting_members(m->of.type, m->of.k);
+}
+
+pl_err pl_member_check_approvals(struct pl_turn *t, const struct pl_env *env)
+{
+    for (unsigned i = 0; i < t->statements; i++) {
+        const struct pl_statement *s = &t->proofs->statement[i];
+        if (s->typ == PL_TYP_APPROVAL &&
+            !pl_member_serves_counted(&t->use.member->member, env->self->vault_id, s->nonce))
+            return pl_turn_refuse(t, PL_FAIL(STATEMENT_TARGET),
+                                  "the approval is for other members of this key");
+    }
     return PL_OK;
 }
 

@@ -40,6 +40,11 @@ struct member {
     struct pl_span retirements; /* see retirement.c; stored after the signers, unless it is empty */
 };
 PL_CHECKED pl_err pl_member_read(struct member *out, const struct record *r);
+/* Whether this vault is among the members that serve a use from `start`; see counting.h. */
+bool pl_member_serves_counted(const struct member *m, const uint8_t vault_id[static 32],
+                              const uint8_t *start);
+/* STATEMENT_TARGET if an approval of this use is for other members. */
+PL_CHECKED pl_err pl_member_check_approvals(struct pl_turn *t, const struct pl_env *env);
 /* Whether this is a threshold key of which the vault has no share, not even a pending one. */
 bool pl_member_lacks_share(const struct record *r);
 /* Appends version MEMBER_STATE to t->sealed. */

@@ -1,0 +1,17 @@
+/* A restriction that changes nothing is still a decision. Each vault counts it, which voids the
+ * earlier approvals of a widening, an unfreeze or a restore. */
+#ifndef PL_CLIENT_ADMIN_REVOCATION_H
+#define PL_CLIENT_ADMIN_REVOCATION_H
+
+#include "client/admin/admin.h"
+
+#define PL_APPROVALS_ROUTE "/approvals"
+
+/* Has the vaults of the set `vaults` count a restriction. A vault's failure goes into a->report, and
+ * makes the result KEYS_SOME. Call it between pl_admin_enter() and pl_admin_leave(). */
+PL_CHECKED pl_err pl_admin_revoke_approvals(struct pl_admin *a, uint64_t vaults,
+                                            const struct pl_admin_options *o);
+/* The same at the vaults that had deleted the key before a->report was made. */
+PL_CHECKED pl_err pl_admin_revoke_if_deleted(struct pl_admin *a, const struct pl_admin_options *o);
+
+#endif
