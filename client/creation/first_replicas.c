@@ -80,6 +80,7 @@ pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *ke
                                      .place = f->run.place,
                                      .offers = &f->offers,
                                      .source = *key->replica,
+                                     .holders = f->targets,
                                      .sealed = {.as = PL_AS_OWNER,
                                                 .deadline_ms = pl_round_ms(f->run.hsm, 0),
                                                 .meanwhile = meanwhile},

@@ -548,6 +548,8 @@ pl_err pl_custody_settle(struct pl_custody *c)
         else
             PL_TRY(pl_custody_perform(c, a));
     }
+    if (c->plan.goals & PL_GOAL_COPIES)
+        pl_introduce_holders(c);
     pl_hsm_enter();
     return pl_custody_record(c);
 }

@@ -310,6 +310,9 @@ PL_CHECKED pl_err pl_custody_policy_changed(struct pl_warning *out, struct pl_hs
 /* Has the source seal the key, and creates it at the target. *out_blamed is the one that failed. */
 PL_CHECKED pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c,
                               struct pl_copy *source, struct pl_copy *target);
+/* Replicas divide a quota, so this tells each replica of a key with quotas who the others are. A
+ * later repair makes up for a failure. */
+void pl_introduce_holders(struct pl_custody *c);
 /* The descriptor's entry for a copy that was surveyed. It borrows from `memory` and from `c`. */
 struct pl_entry_memory {
     struct pl_wr statement, certificate;

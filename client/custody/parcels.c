@@ -40,7 +40,12 @@ pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_sp
 
 static pl_err write_sealing(struct requests *q, const struct pl_parcels *p, size_t i)
 {
-    struct pl_api_transfer m = {.offer = pl_round_body(p->offers, i)};
+    struct pl_span holder[PL_VAULTS_MAX];
+    struct pl_api_transfer m = {.offer = pl_round_body(p->offers, i), .holders.v = holder};
+    for (size_t k = 0; k < PL_VAULTS_MAX; k++)
+        if (p->holders >> k & 1)
+            holder[m.holders.n++] = PL_ARR(p->place[k].vault_id);
+    m.has_holders = m.holders.n > 0;
     memcpy(m.vault_id, p->place[i].vault_id, sizeof(m.vault_id));
     q->replica[i] = p->source;
     return pl_api_write_transfer(&q->body[i], &m);

@@ -12,6 +12,7 @@ struct pl_parcels {
     const struct pl_round *offers;
     struct pl_replica source;    /* its grant applies to the targets too */
     struct pl_span source_offer; /* is delivered with each parcel; may be empty */
+    uint64_t holders;            /* of which each target is told, since replicas divide quotas */
     struct pl_round sealed, delivered;
     pl_err malformed; /* why an offer or a parcel could not be passed on, or NULL */
 };

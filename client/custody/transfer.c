@@ -387,6 +387,35 @@ pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_
                : e;
 }
 
+/* Another replica that stays, and that this holder does not know; NULL if there is none. */
+static struct pl_copy *find_unknown_replica(struct pl_custody *c, const struct pl_copy *holder)
+{
+    const struct pl_spans known = pl_location_of(c, holder)->seen.key.holders;
+    PL_EACH_COPY(copy, &c->plan) {
+        bool is_known = copy == holder;
+        for (size_t i = 0; i < known.n; i++)
+            is_known |= pl_span_eq(known.v[i], PL_ARR(copy->vault_id));
+        if (!is_known && pl_copy_stays(copy) && pl_copy_is_live(copy))
+            return copy;
+    }
+    return NULL;
+}
+
+/* A vault learns the holders only from a transfer, so it seals a parcel that nobody delivers. */
+void pl_introduce_holders(struct pl_custody *c)
+{
+    if (c->plan.kind != PL_KIND_REPLICAS || c->plan.moves || c->order.approvals)
+        return;
+    PL_EACH_COPY(holder, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, holder)->seen;
+        struct reply parcel PL_CLEANUP(reply_free) = {};
+        struct pl_copy *unknown, *blamed;
+        if (pl_copy_stays(holder) && seen->error == PL_OK && seen->policy &&
+            pl_policy_quotas(seen->policy) && (unknown = find_unknown_replica(c, holder)))
+            (void)!offer_and_seal(&parcel, &blamed, c, holder, unknown);
+    }
+}
+
 /* ---- The target's entry ---------------------------------------------------------------------- */
 
 void pl_entry_memory_free(struct pl_entry_memory *m)

@@ -18,7 +18,7 @@ def call(text='key', code='', status=1, detail=None, faults=None, vaults=0, chan
                            predecessors={}, program='new', program_of=lambda who: 'old' if who == 'ann' else 'new')
     things = [Thing(team, name, 'ann') for name in ('key-1', 'key-2')]
     troubles = SimpleNamespace(on=lambda node: faults.get(node, []), vaults=lambda but=None: set(range(vaults)),
-                               clients=lambda: set(faults), may_cut_off=lambda: vaults, changed=False, are_over=False,
+                               clients=lambda: set(faults), changed=False, are_over=False,
                                rivals=0, has_lost_entries=False)
     life = SimpleNamespace(team=team, troubles=troubles, thing=things[0], model=Model(things, things),
                            step=SimpleNamespace(person='ben', event='use', lane='setup'), is_crowded=False,
@@ -74,10 +74,6 @@ CASES = [
     ('awaits_reader', dict(text='repair', code='STATE', is_unlinkable=True, state=FROZEN), dict(state=ACTIVE)),
     ('maintainer_cannot_freeze', dict(detail='it has missed `pleiad key freeze`'), dict(detail='it lacks a copy')),
     ('lacks_unlinkable_share', dict(is_unlinkable=True, missing=1), dict(is_unlinkable=False, missing=0)),
-    ('replica_has_missed_restriction', dict(past=['missed'], threshold=1, vaults=1, detail=0),
-     dict(past=[], threshold=2, vaults=0)),
-    ('replica_has_missed_list', dict(detail=(Standing(was_missed=True), 0), results=[1], threshold=1, vaults=1),
-     dict(detail=(Standing(), 0), results=[], threshold=2, vaults=0)),
     ('replica_has_missed_rotation', dict(detail=(2, 2), threshold=1), dict(detail=(1, 2), threshold=2)),
     ('replica_has_missed_rotation', dict(detail=(3, 2), threshold=1), dict(detail=(3, 0))),
     ('has_unfinished_change_of_rights', dict(is_busy=True, is_in_doubt=True), dict(is_in_doubt=False)),

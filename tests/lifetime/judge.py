@@ -327,10 +327,6 @@ def copy_lags_without_healing(call):
     return call.thing and 'missed' in call.thing.past and call.life.step.lane == UNDO
 
 
-def replica_has_missed_restriction(call):
-    return 'missed' in call.thing.past and call.thing.threshold() == 1 and call.troubles.may_cut_off()
-
-
 def replica_has_missed_rotation(call):
     """A new process asks one replica, and does not know the newest version."""
     used, lagging = call.detail
@@ -340,11 +336,6 @@ def replica_has_missed_rotation(call):
 def standing_has_changed(call):
     standing, mark = call.detail
     return standing.mark() != mark
-
-
-def replica_has_missed_list(call):
-    standing, _ = call.detail
-    return standing.was_missed and call.thing.results and call.thing.threshold() == 1 and call.troubles.may_cut_off()
 
 
 def is_successor(call):
@@ -409,8 +400,6 @@ EXCUSES = [
     Excuse(Lapse.NEEDS_UNFREEZE, lacks_unlinkable_share),
 
     # Limits of the guarantees, which docs/THREATS.md states.
-    Excuse(Lapse.USE_AFTER_END, replica_has_missed_restriction),
-    Excuse(Lapse.WRONG_ANSWER_TO_BUILD, replica_has_missed_list),
     Excuse(Lapse.OLD_VERSION, replica_has_missed_rotation),
     Excuse(Lapse.UNCHECKED_RIGHTS, has_unfinished_change_of_rights),
     Excuse(Lapse.INVALID_RESULT, is_newer_than_backup),

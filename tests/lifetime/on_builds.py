@@ -50,7 +50,6 @@ def request_promotion(life, build, admin):
 def approve_promotion(life, build, admin, request):
     standing = life.model.builds[build]
     with standing.promoting():
-        standing.was_missed |= life.is_crowded  # A promotion does not wait for every vault.
         if request:
             life.team.approve(life.team.colleague(admin), request)
 
@@ -79,7 +78,6 @@ def retire_build(life, build, admin):
     try:
         with standing.retiring():
             life.team.does(admin, *profile_command('retire', '--yes', build))
-            standing.was_missed |= life.team.has_said(on_things.UNCONFIRMED)
     except Failed as failure:
         if not is_excused(Lapse.FAILED_RETIREMENT, life, failure=failure, detail=was_listed):
             raise

@@ -11,7 +11,6 @@ from history_text import HOLDER
 OLD_DISK = 'old-disk'
 KINDS = *control.KINDS, OLD_DISK
 LOCAL_KINDS = 'full-disk', 'clock-skew'  # A command may refuse to work on a computer that has these.
-RESTARTING_KINDS = 'kill', 'power-cut', OLD_DISK
 SETTLING_S = 5
 
 
@@ -91,11 +90,6 @@ class Troubles:
     def running_hosts(self):
         faulty = self.vaults()
         return {host for host in self.team.hosts if host.process and host.place not in faulty}
-
-    def may_cut_off(self):
-        """Whether a vault may be running without its witnesses. One that starts again needs them before it serves."""
-        return not self.are_over and any(role_of(fault.node) == 'vault' and fault.kind not in RESTARTING_KINDS
-                                         for fault in self.fired())
 
     def clients(self):
         """The callers and maintainers that are faulty."""

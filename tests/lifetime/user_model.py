@@ -101,7 +101,6 @@ class Standing:
     is_listed: bool | None = False  # and not retired; None during a change, and after one that has failed
     was_approved: bool = False  # A colleague has agreed to its promotion.
     may_be_held: bool = False  # A retirement has failed, so a promotion may not know of its hold.
-    was_missed: bool = False  # A vault may have missed one of its changes.
     proposal: str | None = None  # its digest, while it is staged
     changes: int = 0
 

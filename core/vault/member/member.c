@@ -69,10 +69,14 @@ bool pl_member_serves_counted(const struct member *m, const uint8_t vault_id[sta
 
 pl_err pl_member_check_approvals(struct pl_turn *t, const struct pl_env *env)
 {
+    struct member m;
+    if (!t->approvals)
+        return PL_OK;
+    PL_TRY(pl_member_read(&m, t->record));
     for (unsigned i = 0; i < t->statements; i++) {
         const struct pl_statement *s = &t->proofs->statement[i];
         if (s->typ == PL_TYP_APPROVAL &&
-            !pl_member_serves_counted(&t->use.member->member, env->self->vault_id, s->nonce))
+            !pl_member_serves_counted(&m, env->self->vault_id, s->nonce))
             return pl_turn_refuse(t, PL_FAIL(STATEMENT_TARGET),
                                   "the approval is for other members of this key");
     }

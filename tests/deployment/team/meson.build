@@ -56,6 +56,10 @@ foreach name : ['stalled_reshares', 'old_descriptors', 'unlinkable_outage', 'old
   test('numbered_' + name, simulated, args: [files('numbered_holds.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach
+foreach name : ['cut_off', 'quotas', 'replaced_replica', 'approvals', 'repetitions', 'sole_owner']
+  test('restrictions_' + name, simulated, args: [files('restrictions.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+endforeach
 test('early_configuration', simulated, args: files('early_configuration.py'), env: reference_env,
   depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
