@@ -2,7 +2,6 @@
 #include "tools/policy_vaults.h"
 #include "policy/change.h"
 #include "policy/statement.h"
-#include "private/rights.h"
 #include "tools/cli/each_change.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
@@ -211,28 +210,16 @@ static int read_policy(struct tool *t, struct pl_wr *out)
     return code;
 }
 
-struct setting {
-    const struct pl_wr *policy;
-    char warning[sizeof("warning: ") + PL_CAVEAT_BYTES]; /* about the key that was planned last */
-};
-
 /* An empty policy stands for what an interrupted change has left. */
 static pl_err plan(const struct tool_changing *k)
 {
     const struct tool *t = k->each->t;
-    struct setting *setting = k->arg;
-    const struct pl_wr *policy = setting->policy;
-    char caveat[PL_CAVEAT_BYTES];
-    const pl_err e = pl_admin_plan_policy(
+    const struct pl_wr *policy = k->arg;
+    return pl_admin_plan_policy(
         k->admin, &(struct pl_policy_spec){.policy = {policy->p, policy->n},
                                            .owner_name = tool_text(t, "owner"),
                                            .seen = tool_text(t, "seen"),
                                            .auto_migrate = tool_flag(t, "auto-migrate")});
-    if (e == PL_OK && pl_admin_plan_caveat(caveat, k->admin)) {
-        snprintf(setting->warning, sizeof(setting->warning), "warning: %s", caveat);
-        k->key->warning = setting->warning;
-    }
-    return e;
 }
 
 static int show(const struct tool_changing *k)
@@ -341,7 +328,7 @@ int tool_policy_set_run(struct tool *t)
         return code;
     return tool_change_keys(
         t, &(struct tool_change){.plan = plan,
-                                 .arg = &(struct setting){.policy = &policy},
+                                 .arg = &policy,
                                  .one = {show, print, &s},
                                  .list = {sort, "Change the policy of these keys?", "changed"},
                                  .always_asks = true});

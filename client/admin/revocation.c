@@ -8,9 +8,6 @@
 
 #include <string.h>
 
-/* A vault of release 0.6.0 lacks the route, and must not fail commands during its update. */
-static bool has_failed(pl_err e) { return e && e != PL_OK && pl_err_code(e) != PL_E_NO_ROUTE; }
-
 pl_err pl_admin_revoke_approvals(struct pl_admin *a, uint64_t vaults,
                                  const struct pl_admin_options *o)
 {
@@ -24,7 +21,7 @@ pl_err pl_admin_revoke_approvals(struct pl_admin *a, uint64_t vaults,
         .method = "DELETE", .rest = PL_APPROVALS_ROUTE, .passed_over = skip, .needs_all = true};
     PL_TRY(pl_admin_ask(a, &ask, o));
     for (size_t i = 0; i < a->step.vaults; i++) {
-        if (skip[i] || !has_failed(a->step.vault[i].why))
+        if (skip[i] || !pl_revocation_has_failed(a->step.vault[i].why))
             continue;
         a->report.vault[i] = a->step.vault[i];
         e = PL_FAIL(KEYS_SOME);

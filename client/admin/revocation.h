@@ -7,8 +7,14 @@
 
 #define PL_APPROVALS_ROUTE "/approvals"
 
-/* Has the vaults of the set `vaults` count a restriction. A vault's failure goes into a->report, and
- * makes the result KEYS_SOME. Call it between pl_admin_enter() and pl_admin_leave(). */
+/* A vault of release 0.6.0 lacks the route, and must not fail commands during its update. */
+static inline bool pl_revocation_has_failed(pl_err e)
+{
+    return e && e != PL_OK && pl_err_code(e) != PL_E_NO_ROUTE;
+}
+
+/* Has the vaults of the set `vaults` count a restriction. A vault's failure goes into a->report,
+ * and makes the result KEYS_SOME. Call it between pl_admin_enter() and pl_admin_leave(). */
 PL_CHECKED pl_err pl_admin_revoke_approvals(struct pl_admin *a, uint64_t vaults,
                                             const struct pl_admin_options *o);
 /* The same at the vaults that had deleted the key before a->report was made. */

@@ -1,6 +1,5 @@
 /* Whether a new key is a threshold key, its size or number of copies, and what its creator is told
  * about that. */
-#include "client/admin/admin.h"
 #include "client/creation/create.h"
 #include "client/holds/holds.h"
 #include "client/shares/kinds.h"
@@ -8,6 +7,7 @@
 #include "policy/rights.h"
 #include "policy/transfer.h"
 #include "private/creation.h"
+#include "threshold/counting.h"
 #include "threshold/terms.h"
 
 #include <stdio.h>
@@ -40,7 +40,7 @@ static struct pl_span given_policy(const struct pl_hsm *hsm, const struct pl_hsm
 }
 
 /* A policy that does not load is reported when the key is placed. */
-static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+static bool has_counted_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_span text = given_policy(hsm, spec);
@@ -48,7 +48,8 @@ static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *
         return false;
     const pl_err e = pl_policy_load(&policy, pl_hsm_lock(hsm)->crypto, text, NULL);
     pl_hsm_unlock(hsm, PL_OK);
-    return e == PL_OK && (pl_policy_approved_ops(policy) & pl_type_row(type_of(spec))->uses);
+    return e == PL_OK && ((pl_policy_approved_ops(policy) | pl_policy_counted_ops(policy)) &
+                          pl_type_row(type_of(spec))->uses);
 }
 
 /* ---- Size ------------------------------------------------------------------------------------ */
@@ -61,31 +62,23 @@ static size_t spares_needed(enum pl_key_type type, size_t vaults)
     return failures + (type == PL_KEY_AES256_GCM || type == PL_KEY_P256);
 }
 
-/* Each member spends an approval for itself, so it is good for one use only if any two sets of k
- * members overlap. Two honest members and a compromised one make a P-256 signature. */
-static size_t most_members_for_one_use(enum pl_key_type type, size_t k)
-{
-    return 2 * k - 1 + (type == PL_KEY_P256);
-}
-
-/* Returns a number of members with which an approval is one use, or 0 if that key would tolerate
- * fewer failures than its vaults, or the deployment does not size keys for approvals. */
-static size_t members_for_approvals(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec,
-                                    size_t k)
+/* Returns a number of members that can all serve the uses under an approval or a quota. It is 0 if
+ * the policy has neither, or if that key would tolerate fewer failures than its vaults. */
+static size_t members_for_counting(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec, size_t k)
 {
     const size_t spares = spares_needed(type_of(spec), hsm->places);
     const size_t wanted = least(k + most(spares, SPARE_MEMBERS), hsm->places);
-    const size_t n = least(most_members_for_one_use(type_of(spec), k), wanted);
+    const size_t n = least(pl_counting_members(type_of(spec), k), wanted);
     const bool fits =
         n >= k + spares && n >= spec->vendors && pl_threshold_check(type_of(spec), k, n) == PL_OK;
-    return fits && pl_hsm_prefers_threshold(hsm) && has_approved_uses(hsm, spec) ? n : 0;
+    return fits && pl_hsm_prefers_threshold(hsm) && has_counted_uses(hsm, spec) ? n : 0;
 }
 
 size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const enum pl_key_type type = type_of(spec);
     const size_t k = spec->threshold, vaults = hsm->places;
-    size_t n = spec->members ? spec->members : members_for_approvals(hsm, spec, k);
+    size_t n = spec->members ? spec->members : members_for_counting(hsm, spec, k);
     if (n)
         return n;
     n = least(k + SPARE_MEMBERS, vaults);
@@ -192,7 +185,7 @@ static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec
 {
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
-    return raised > k && !spec->members && members_for_approvals(hsm, spec, raised) ? raised : k;
+    return raised > k && !spec->members && members_for_counting(hsm, spec, raised) ? raised : k;
 }
 
 /* Decides a request for no threshold above 1: sets either spec->threshold or *out_why_whole. */
@@ -326,26 +319,7 @@ static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key 
                  key->replicas, why);
 }
 
-static void say_reusable(char out[static PL_CAVEAT_BYTES], enum pl_key_type type, unsigned k,
-                         unsigned n)
-{
-    if (type == PL_KEY_P256)
-        snprintf(out, PL_CAVEAT_BYTES,
-                 "one approval is not one use of this key: with one compromised member, a "
-                 "dishonest caller can spend it %u times; a key with four members prevents that",
-                 (n - 1) / k);
-    else
-        snprintf(out, PL_CAVEAT_BYTES,
-                 "one approval is not one use of this key: a dishonest caller can spend it %u "
-                 "times, each with %u other members; a threshold above half of the members "
-                 "prevents that",
-                 n / k, k);
-}
-
-/* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
- */
-static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
-                       const struct pl_hsm_key_spec *spec)
+static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key)
 {
     const unsigned k = key->threshold, n = (unsigned)key->replicas + key->vacancies;
     const unsigned needed = pl_kind_row(pl_kind_of(key->type, k))->need(k, n).to_use;
@@ -354,8 +328,6 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
                  "this key needs all %u of its members%s; it takes a key with %u members, on as "
                  "many vaults, to tolerate a failure",
                  n, key->type == PL_KEY_AES256_GCM ? " to encrypt" : "", n + 1);
-    else if (n > most_members_for_one_use(key->type, k) && has_approved_uses(key->hsm, spec))
-        say_reusable(out, key->type, k, n);
 }
 
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
@@ -368,7 +340,7 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     pl_hsm_enter();
     PL_TRY(spec ? pl_hsm_copy_sized(&s, sizeof(s), spec) : PL_OK);
     if (key->threshold)
-        say_shared(text, key, &s);
+        say_shared(text, key);
     else if (pl_hsm_prefers_threshold(key->hsm))
         say_whole(text, key);
     if (key->threshold && key->type == PL_KEY_P256)
@@ -391,23 +363,4 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     if (key->import_warning)
         pl_warning_add(&all, PL_CAVEAT_NONE, "%s", key->import_warning);
     return *all.text ? pl_result_deliver(out, pl_result_new(pl_span_str(all.text), 0)) : PL_OK;
-}
-
-bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_span text = pl_span(admin->key.descriptor, admin->key.descriptor_bytes);
-    uint64_t added = 0;
-    for (size_t i = 0; i < admin->update.vaults; i++) {
-        const struct pl_policy *was = admin->update.at[i].was, *next = admin->update.at[i].next;
-        if (was && next)
-            added |= pl_policy_approved_ops(next) & ~pl_policy_approved_ops(was);
-    }
-    *out = '\0';
-    if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
-        return false;
-    const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
-    if (n > most_members_for_one_use(d.type, k) && (added & pl_type_row(d.type)->uses))
-        say_reusable(out, d.type, k, n);
-    return *out != '\0';
 }

@@ -1,4 +1,5 @@
 /* The loop, and its actions. Each may be interrupted or repeated. */
+#include "client/admin/revocation.h"
 #include "client/change.h"
 #include "client/custody/fresh.h"
 #include "client/custody/threshold.h"
@@ -139,6 +140,21 @@ pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, str
         !pl_run_is_administrator(c->run) || !find_newer_holder(c, a.at->version + 1))
         return e;
     return send_rotation(out_version, c, a, true);
+}
+
+pl_err pl_custody_repeat_min_version(struct pl_custody *c, uint32_t min_version)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        struct reply r PL_CLEANUP(reply_free) = {
+            .round = {.method = "DELETE", .path = PL_APPROVALS_ROUTE}};
+        struct pl_api_receipt m;
+        if (c->order.approvals || !pl_copy_stays(copy) || copy->min_version != min_version)
+            continue;
+        const pl_err e = exchange(&m, PL_API_receipt, &r, c, copy, NULL);
+        if (pl_revocation_has_failed(e))
+            return e;
+    }
+    return PL_OK;
 }
 
 static pl_err change_versions(struct pl_custody *c, struct pl_action a)

@@ -275,6 +275,8 @@ bool pl_refuses_all_keys(pl_err e);
  * whose version is 0 gets the next one, whichever that is. */
 PL_CHECKED pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c,
                                            struct pl_action a);
+/* Has each holder that has this minimum version already count a restriction. */
+PL_CHECKED pl_err pl_custody_repeat_min_version(struct pl_custody *c, uint32_t min_version);
 
 /* ---- search.c: these do nothing unless the team has an annex --------------------------------- */
 

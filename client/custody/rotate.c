@@ -593,6 +593,8 @@ static pl_err try_retiring(struct retirement *out, struct pl_hsm_key *key,
     PL_TRY(open_and_survey(&c, &run, order, record));
     pl_err e;
     if (shows_version(&c)) {
+        if (order.restricts)
+            PL_TRY(pl_custody_repeat_min_version(&c, min_version));
         e = retire_seen(out, &c, min_version);
         note_version(key, &c);
     } else {

@@ -34,7 +34,7 @@ struct counted {
     uint8_t id[WINDOW_ID], quota;
     bool twin, full;
     bool has_no_part; /* the key's other holders serve all its uses */
-    uint64_t who; /* its bit; all bits for a quota by key */
+    uint64_t who;     /* its bit; all bits for a quota by key */
     int64_t opens_s;
 };
 /* What a passkey signed, with a counter that went on. */

@@ -6,9 +6,6 @@
 
 enum { PL_CAVEAT_BYTES = 512 };
 struct pl_admin;
-/* Whether the planned policy adds approvals to a use of a threshold key whose size lets a caller
- * spend one more than once. If so, `out` has the line of pl_hsm_key_caveat(). Contacts no vault. */
-bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin);
 
 /* Those of a list of operations, as in struct pl_access_spec, that the key's type cannot do and a
  * plan therefore leaves out. The result has their PL_OP_BIT(). Contacts no vault. */

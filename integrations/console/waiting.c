@@ -13,8 +13,8 @@
  * console made its change closed          when it left the records otherwise */
 #include "integrations/console/waiting.h"
 #include "private/cleanup.h"
-#include "private/uses.h"
 #include "private/revocation.h"
+#include "private/uses.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,6 +4,7 @@
 #include "private/cleanup.h"
 #include "private/explain.h"
 #include "private/holds.h"
+#include "private/revocation.h"
 #include "private/uses.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
@@ -466,7 +467,10 @@ static int decline(const struct review *v)
     if (info->in_force)
         return tool_usage(v->r->t, "%s is in force already; approve it, to finish the change",
                           v->subject);
+    bool is_void = false;
     pl_err e = tool_never_join(v->r, info);
+    if (e == PL_OK)
+        e = pl_waiting_revoke(&is_void, v->w, v->r->keys.hsm);
     if (e == PL_OK)
         e = pl_waiting_remove(v->w, v->r->keys.hsm);
     if (e != PL_OK)
@@ -474,8 +478,9 @@ static int decline(const struct review *v)
     printf("request %s is removed\n", info->code);
     if (!info->keys && strcmp(info->requester, tool_requests_member(v->r)) == 0)
         tool_join_requests(v->r, NULL);
-    tool_note(v->r->t, "that revokes no signature: a copy of the request stays valid %s",
-              info->keys ? "for up to an hour" : "until the team's next change");
+    if (!is_void)
+        tool_note(v->r->t, "a copy of the request stays valid %s",
+                  info->keys ? "for up to an hour" : "until the team's next change");
     return TOOL_DONE;
 }
 

@@ -30,9 +30,8 @@ static void note_unfit(const struct tool *t, uint64_t unfit)
 
 static pl_err sort(const struct tool_changing *k)
 {
-    const pl_err why = k->error == PL_OK && !tool_plan_is_due(k->admin)
-                           ? tool_change_confirm(k)
-                           : k->error;
+    const pl_err why =
+        k->error == PL_OK && !tool_plan_is_due(k->admin) ? tool_change_confirm(k) : k->error;
     if (why != PL_OK)
         return tool_access_failed(k->each, k->key, why);
     k->key->approvals = pl_admin_planned(k->admin)->approvals;

@@ -109,8 +109,9 @@ pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
     /* Its requester could otherwise keep an approval valid through every restriction. */
     if (t->has_uncounted_approval && pl_roster_is_upgraded(t->roster) &&
         pl_copy_can_be_held(t->record) && undoes_restriction(t))
-        return pl_turn_refuse(t, PL_FAIL(STATEMENT_TARGET),
-                              "the approval does not name the key's restrictions; request it again");
+        return pl_turn_refuse(
+            t, PL_FAIL(STATEMENT_TARGET),
+            "the approval does not name the key's restrictions; request it again");
     const struct record *predecessor = find_predecessor(v, t);
     if (predecessor)
         return check_heir(t, predecessor);

@@ -71,7 +71,7 @@ def commands():
     creates('with approvals, any two sets of signers overlap', team, 'once ed25519 ' + approved(team, 'signing'),
             (2, 3))
     creates('four vaults are too few for that if the key encrypts', team,
-            'twice aes256_gcm ' + approved(team, 'encryption'), (2, 4), 'one approval is not one use')
+            'twice aes256_gcm ' + approved(team, 'encryption'), (2, 4))
 
     status = team.at('ann', 'status').stdout
     attestation = team.does('ann', 'key', 'attest', '--key', 'signer')
@@ -84,20 +84,6 @@ def commands():
     ok('the list marks the whole keys', re.findall(r'(?m)^(\w+) .* whole$', listed) == ['ecdsa', 'loose'], listed)
     ok('so does status', 'Custody   ecdsa, loose: whole' in status and
        {item['name'] for item in team.status()['items'] if item['whole']} == {'ecdsa', 'loose'}, status)
-    later_approvals(team)
-
-
-def later_approvals(team):
-    team.does('ann', 'key', 'create', '--name', 'narrow', '--type', 'ed25519', '-n', '3')
-    write('free.json', team.does('ann', 'policy', 'new', 'signing', '--client=ann'))
-    for title, key, file, warnings in (('adding approvals to a 2-of-4 key warns', 'signer', 'signing.json', 1),
-                                       ('a policy without them does not', 'signer', 'free.json', 0),
-                                       ('nor does a 2-of-3 key', 'narrow', 'signing.json', 0),
-                                       ('or a whole one', 'ecdsa', 'signing.json', 0)):
-        done = team.at('ann', 'policy', 'set', '--key', key, file, '--yes', '--out', team.new_name('request'))
-        ok(title, done.returncode == 0 and done.stderr.count('one approval is not one use') == warnings, said(done))
-    done = team.at('ann', 'policy', 'set', '--key', 'signer', 'signing.json')
-    ok('the warning precedes the confirmation', 'can spend it 2 times' in done.stderr, said(done))
 
 
 def restored(plain, whole, folder):
@@ -193,7 +179,7 @@ def seven_vaults():
     creates('an AES key is 2 of 5', team, 'data aes256_gcm', (2, 5))
     creates('or 3 of 6', team, 'more aes256_gcm --threshold 3', (3, 6))
     creates('a signing key with approvals is 3 of 5', team, 'once ed25519 ' + approved(team, 'signing'), (3, 5))
-    creates('a size that is given stays', team, 'given ed25519 -n 6 --policy signing.json', (2, 6), 'spend it 3 times')
+    creates('a size that is given stays', team, 'given ed25519 -n 6 --policy signing.json', (2, 6))
     creates('a pair of two vendors', team, 'pair ed25519 -n 2 --diversity vendor:2', (2, 2), 'needs all 2')
     text = team.does('ann', 'drill', '--key', 'pair')
     ok('is within reach of the vendor that has most vaults',

@@ -66,6 +66,7 @@ static void cut_off(void)
 {
     looks = (struct pl_looks){0};
     known = (struct pl_known){.durable = 10, .cosigned = 10, .shown = 10, .away = true};
+    t.record->birth.typed.threshold = true;
 }
 
 static pl_err use(void)
@@ -113,6 +114,22 @@ TEST(a_vault_that_is_cut_off_allows_only_so_many_uses)
     CHECK(on.witnessed);
     ROW(OK, set_policy(expiring()));
     ROW(WITNESSES_AWAY, set_policy(expiring()), config.time = PL_TIME_WITNESSED);
+}
+
+static void as_replica(void) { t.record->birth.typed.threshold = false; }
+
+TEST(a_replica_and_a_counted_use_wait_unless_the_policy_has_an_allowance)
+{
+    rows_of(cut_off, use);
+    ROW(WITNESSES_AWAY, as_replica());
+    ROW(OK, as_replica(), known.away = false);
+    CHECK(on.witnessed);
+    ROW(OK, as_replica(), asks(PL_OP_DESCRIBE));
+    ROW(OK, as_replica(), allows_two());
+    ROW(WITNESSES_AWAY, t.counted = 1);
+    CHECK(pl_wait_in_vain(&t, true));
+    ROW(OK, t.counted = 1, allows_two());
+    CHECK(!pl_wait_in_vain(&t, true));
 }
 
 TEST(a_waiting_restriction_stops_uses_until_the_next_round)
