@@ -96,7 +96,7 @@ def consent():
     policy = member_policy('ci')
     policy['principals']['clients']['outsider'] = {'kind': 'key', 'spki_sha256': outsider}
     policy['operations'][0]['to'].append('clients/outsider')
-    policy['lifecycle'] = {'replicas': 1}
+    policy['lifecycle'] = {'recoverable': False, 'replicas': 1}
     change('add', '--policy', policy_file(policy), 'job')
     options = ('--policy', 'policy.json', '--replicas', '1')
     refused('an approved policy is not for an administrator', create('ann', 'job', *options), 'TEAM_CONSENT')
