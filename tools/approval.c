@@ -28,7 +28,6 @@
 #include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
 #include "tools/cli/signer.h"
-#include "tools/team/leaving.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -291,6 +290,13 @@ static int sign_folder(struct tool *t)
                       : tool_fail(t, tool_home_name(t), e);
 }
 
+static int check_losses(struct tool *t, const struct pl_approval *roster)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {};
+    const int code = tool_team_begin(t, &team);
+    return code < 0 ? tool_check_losses(t, &team, roster) : code;
+}
+
 int tool_approval_present(struct tool *t, struct pl_approval *a, const char *path)
 {
     int code = tool_custodians_verify(t, a);
@@ -301,6 +307,8 @@ int tool_approval_present(struct tool *t, struct pl_approval *a, const char *pat
         return tool_use_fail(t, path, e);
     tool_team_warn_of_repairers(t, a);
     code = tool_review_as_signer(t, a);
+    if (code < 0 && !pl_approval_about(a)->targets && pl_team_is_folder(tool_home_name(t)))
+        code = check_losses(t, a);
     if (code < 0 && (pl_approval_about(a)->targets || pl_team_missing(a, NULL)))
         code = tool_check_as_signer(t, &a, 1);
     return code < 0 ? tool_check_new_tpms(t, a) : code;
@@ -318,8 +326,6 @@ static int sign(struct tool *t)
     pl_err e = read_one(&a, t->args[0]);
     int code =
         e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
-    if (code < 0 && !pl_approval_about(a)->targets && pl_team_is_folder(tool_home_name(t)))
-        code = tool_check_losses_as_signer(t, a);
     if (code < 0)
         code = tool_check_overtaken(t, &a, 1, t->args[0]);
     if (code < 0 && !agreed(t))

@@ -238,6 +238,7 @@ struct reservation {
     struct pl_sync *record;
     const struct pl_hsm_key *key;
     const struct pl_hsm_key_spec *spec;
+    struct pl_span policy;
     pl_err error;
     bool was_resumed; /* so another desk may have written the record meanwhile */
     bool has_lapsed;  /* the vaults have dropped the key, so its name is free again */
@@ -280,6 +281,8 @@ static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
     if (r->spec->replicas > 1)
         return pl_custody_complete(key->hsm, f->final, r->spec->replicas, PL_CREATION_PENDING,
                                    first);
+    if (!r->record)
+        PL_TRY(pl_tracking_add_key(key->hsm, f->final, pl_wr_span(&key->descriptor), r->policy));
     PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
     return pl_sync_finish_with(r->record, (struct pl_meanwhile){pl_new_key_describe, key});
 }
@@ -406,7 +409,10 @@ pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     pl_new_key_prepared(key, pl_wr_span(&placement->policy), statements.v[0]);
     PL_TRY(open_record(&record, hsm, spec));
-    struct reservation r = {.record = record, .key = key, .spec = spec};
+    struct reservation r = {
+        .record = record, .key = key, .spec = spec, .policy = pl_wr_span(&placement->policy)};
+    if (!record)
+        PL_TRY(pl_tracking_require_right(hsm, r.policy));
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
     PL_TRY(record_and_establish(&r, key, placement, first));
     if (spec->replicas > 1) {

@@ -271,10 +271,12 @@ static bool has_become_named(const struct pl_health *h, struct kin kin,
         if (named->key.outside || named->key.verdict == PL_VERDICT_LOST ||
             pl_kinship(&named->lineage, &e->lineage) != PL_KIN_SAME)
             continue;
-        bool has_all = true;
-        PL_EACH_HOLDER(c, e)
+        bool has_any = false, has_all = true;
+        PL_EACH_HOLDER(c, e) {
+            has_any |= has_copy(named, c);
             has_all &= !pl_holder_is_current(c) || has_copy(named, c);
-        if (has_all)
+        }
+        if (has_any && has_all)
             return true;
     }
     return false;

@@ -17,7 +17,6 @@
 #include "tools/custodian/custodian.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
-#include "tools/team/leaving.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -281,8 +280,6 @@ static int sign_and_pass_on(const struct review *v)
 {
     struct pl_approval *roster = pl_waiting_roster(v->w);
     int code = approve_present(v, v->w);
-    if (code < 0 && roster)
-        code = tool_check_losses_as_signer(v->r->t, roster);
     if (code < 0 && roster && !v->r->restore)
         code = compare_with_records(v, roster);
     if (code < 0 && !v->r->restore)
@@ -316,8 +313,6 @@ static int ask_to_take_over(const struct review *v, const struct pl_waiting *nex
                   pl_waiting_about(v->w)->requester, v->subject);
     const struct pl_approval *roster = pl_waiting_roster(next);
     int code = approve_present(v, next);
-    if (code < 0 && roster)
-        code = tool_check_losses_as_signer(r->t, roster);
     if (code < 0 && roster)
         code = compare_with_records(v, roster);
     if (code >= 0)

@@ -148,10 +148,3 @@ int tool_await_archive(struct tool *t, const struct tool_team *team,
                  "stop that vault first, or remove the maintainer's auditor from the team");
     return TOOL_UNREACHABLE;
 }
-
-int tool_check_losses_as_signer(struct tool *t, const struct pl_approval *request)
-{
-    struct tool_team team PL_CLEANUP(tool_team_close) = {};
-    const int code = tool_team_begin(t, &team);
-    return code < 0 ? tool_check_losses(t, &team, request) : code;
-}

@@ -16,7 +16,5 @@ int tool_await_archive(struct tool *t, const struct tool_team *team,
 /* Records the vaults that leave without a successor, which later rosters would not show. */
 void tool_record_leaving(const struct tool *t, const struct tool_team *team,
                          const struct pl_approval *request);
-/* tool_check_losses() for the team of the command's folder. */
-int tool_check_losses_as_signer(struct tool *t, const struct pl_approval *request);
 
 #endif

@@ -16,7 +16,7 @@ ITEMS = {
     'replicas': (('key', 'create', '--type', 'p256'), SIGN),
     'members': (('key', 'create', '--type', 'ed25519', '--threshold', '2'), SIGN),
     'subkeys': (('key', 'create', '--type', 'aes256_gcm', '--threshold', '2'), WRAP),
-    'imported': (('key', 'import', 'private.pem'), SIGN),
+    'imported': (('key', 'import', '--type', 'p256', 'private.pem'), SIGN),
 }
 SINGLE = {
     'single': (('key', 'create', '--type', 'p256', '--replicas', '1'), SIGN),
@@ -40,8 +40,8 @@ def create(at, items):
 def created():
     team = Reference('--spare', '3')
     create(lambda *args, **more: team.at('ann', *args, **more), ITEMS)
-    team.does('ann', 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
-    ok("so is a member's disk", team.status()['unaccounted'] == 0)
+    team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
+    ok('so is a disk', team.status()['unaccounted'] == 0)
     before = {name: read(name + '.key') for name in ITEMS}
     for old in list(vaults().values())[:3]:
         stop(old['vault_id'])
@@ -52,15 +52,15 @@ def created():
        (status['keys']['ok'], status['secrets']['ok'], status['disks']['ok'], status['not_backed_up']) == (4, 1, 1, 0),
        said(done), status)
     for name, (_, use) in ITEMS.items():
-        done = team.at('ann', *use, '--descriptor', name + '.key', input='text')
+        done = team.at('ann', *use, '--key', f'./{name}.key', input='text')
         ok(f'the unchanged descriptor of {name} works', done.returncode == 0 and read(name + '.key') == before[name],
            said(done))
     works('a key is frozen through it', team.at('ann', 'key', 'freeze', '--key', './members.key'))
-    ok('and then does not sign', team.at('ann', *SIGN, '--descriptor', 'members.key', input='text').returncode == 1)
+    ok('and then does not sign', team.at('ann', *SIGN, '--key', './members.key', input='text').returncode == 1)
     works('a key is copied through it', team.at('ann', 'key', 'replicate', '--key', './replicas.key', '--replicas', '3'))
     create(lambda *args, **more: team.at('ann', *args, **more), SINGLE)
 
-    document = json.loads(read(policy('secret')))
+    document = json.loads(team.does('ann', 'policy', 'render', '--key', './secret.key', '--json'))[0]['policy']
     del document['lifecycle']['recoverable']
     forgetful = write('forgetful.json', json.dumps(document))
     refused('a template must say whether backups have its keys',
@@ -71,7 +71,7 @@ def created():
 
 
 def sole():
-    pleiad('dev', 'up', '--vaults', '5')
+    pleiad('dev', 'up', '--sole-owner', '-n', '5')
     create(lambda *args, **more: run(PLEIAD, *args, **more), {**ITEMS, **SINGLE})
     pleiad('key', 'reshare', '--key', './secret.key')
     ok('so are new shares', json.loads(run(PLEIAD, 'status', '--json').stdout)['unaccounted'] == 0)
@@ -79,7 +79,10 @@ def sole():
     def hand_over(source, target, *options):
         return run(PLEIAD, 'key', 'hand-over', '--key', 'pair', '--from', source, '--to', target, *options)
 
-    run(PLEIAD, 'key', 'split', '--name', 'pair', '-k', '2', '-n', '3', input=SECRET).check_returncode()
+    document = json.loads(pleiad('policy', 'render', '--key', './secret.key', '--json'))[0]['policy']
+    document['vault_profiles'] = {'vaults': json.loads(read('.pleiad/vaults.profile'))}
+    pleiad('key', 'split', '--name', 'pair', '-k', '2', '-n', '3', '--policy', write('pair.json', json.dumps(document)),
+           input=SECRET)
     first, second, _ = own = holders('pair')
     one, other = vaults().keys() - set(own)
     for source, target in (first, one), (one, other):

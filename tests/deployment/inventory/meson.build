@@ -15,7 +15,7 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
     suite: ['e2e'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
     depends: reference_programs)
 endforeach
-foreach part : ['guards']
+foreach part : ['created', 'sole', 'guards']
   test('inventory_looked_after_' + part, simulated, args: [files('looked_after.py'), part], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
 endforeach

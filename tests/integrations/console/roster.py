@@ -153,8 +153,10 @@ def check_removal(a, passkeys):
     must('constellation', 'remove', '--yes', vault['endpoint'], '--out', 'removal.json')
     command, request = ask(a, 'team', 'apply', 'removal.json')
     must('key', 'create', '--type', 'ed25519', '--name', 'late', '--vault', vault['vault_id'])
-    passkeys['bob'].tap(request)
-    ends(command, "a vault's removal is judged again after the last tap", 1, 'late would be lost')
+    answer = passkeys['bob'].tap(request)
+    ok('late would be lost' in json.dumps(answer), "a vault's removal is judged again at the last tap", answer)
+    a.api(f'requests/{request}/decline', {'reason': 'it loses a key'})
+    ends(command, 'so the command gets no approval', 1, 'it loses a key')
     ok(len(roster()['vaults']) == 5, 'and the vault stays')
 
 
