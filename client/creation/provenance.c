@@ -8,8 +8,10 @@
 #include "client/records/kinds/application.h"
 #include "client/inventory/lost.h"
 #include "client/records/sync/sync.h"
+#include "client/vault_list/agents.h"
 #include "client/vault_list/team.h"
 #include "private/access.h"
+#include "private/agent_policies.h"
 #include "policy/change.h"
 
 #include <stdlib.h>
@@ -19,6 +21,8 @@ struct inquiry {
     const struct pl_chain *rosters;
     struct pl_crypto *crypto;
     uint8_t policy[32];
+    bool lacks_policy;                         /* the caller is an agent, and has given none */
+    const struct pl_api_team_policy *of_agent; /* the caller's approved policy, or NULL */
     struct pl_hsm_key *key;
     bool accepted, refused, contradicted;
     unsigned descriptions;                             /* of a pending key */
@@ -51,6 +55,19 @@ static pl_err compare_with_descriptor(struct inquiry *q, const struct pl_hsm_res
     return PL_OK;
 }
 
+/* An agent without a policy creates its keys under the default one. */
+static bool is_trusted(const struct inquiry *q, const struct pl_api_key_statement *m)
+{
+    if (m->provenance == PL_API_PROVENANCE_UNAPPROVED)
+        return false;
+    if (m->provenance != PL_API_PROVENANCE_MEMBER || q->lacks_policy)
+        return true;
+    if (!m->has_approved_policy)
+        return false;
+    return is_approved_as(q, m->approved_policy) ||
+           (q->of_agent && strcmp(q->of_agent->name, m->approved_policy) == 0);
+}
+
 /* The attested connection authenticates the answer. */
 static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
 {
@@ -61,8 +78,7 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
                                  pl_json_member(pl_result_span(answer), "statement")));
     PL_REQUIRE(m.has_provenance, VAULT_ANSWER);
     PL_TRY(compare_with_descriptor(q, answer));
-    q->accepted |= m.provenance != PL_API_PROVENANCE_MEMBER ||
-                   (m.has_approved_policy && is_approved_as(q, m.approved_policy));
+    q->accepted |= is_trusted(q, &m);
     q->refused = !q->accepted;
     return PL_OK;
 }
@@ -171,42 +187,63 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                               key->name);
     return pl_hsm_explain(PL_FAIL(DENIED),
                           "%s was not created under the approved policy; the quorum can delete it, "
-                          "or accept it by changing its policy with `pleiad policy set`",
+                          "or accept it by giving it that policy with `pleiad policy set`",
                           key->name);
 }
 
-/* Leaves q->rosters NULL without a policy or an upgraded team. */
-static pl_err begin(struct inquiry *q, const struct pl_anchor *anchor, struct pl_bytes policy)
+/* Leaves q->rosters NULL if there is nothing to check: the team's vaults keep no provenance, or the
+ * caller has no policy and is no agent. */
+static pl_err begin(struct inquiry *q, const struct pl_hsm *hsm, struct pl_bytes policy)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    const struct pl_anchor *anchor = hsm->anchor;
     pl_hsm_enter();
-    if (!policy.n || !anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
+    if (!anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
+        return PL_OK;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    const char *owner = pl_roster_keys_owner(roster, pl_anchor_member(anchor, hsm->app));
+    if (!policy.n && !owner)
         return PL_OK;
     q->rosters = &anchor->list->chain;
+    q->of_agent = owner ? pl_roster_agents_policy(roster, PL_POLICY_TRANSIT, owner) : NULL;
+    q->lacks_policy = !policy.n;
     PL_TRY(pl_crypto_new(&q->crypto));
+    if (q->lacks_policy)
+        return PL_OK;
     PL_TRY(pl_team_fill(&text, pl_without_bom(pl_span_of(policy)), anchor->owner_sha256));
     return pl_policy_common(q->crypto, q->policy, pl_wr_span(&text));
 }
 
-bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy)
+static bool is_unapproved(const struct pl_hsm *hsm, struct pl_bytes policy)
 {
     struct inquiry q PL_CLEANUP(inquiry_free) = {0};
-    return begin(&q, hsm->anchor, policy) != PL_OK || (q.rosters && !is_approved_as(&q, NULL));
+    return begin(&q, hsm, policy) != PL_OK || (q.rosters && !is_approved_as(&q, NULL));
+}
+
+bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy)
+{
+    if (!policy.n || !is_unapproved(hsm, policy))
+        return false;
+    pl_hsm_refresh_urgently(hsm);
+    return is_unapproved(hsm, policy);
 }
 
 static pl_err check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
 {
     struct inquiry q PL_CLEANUP(inquiry_free) = {0};
-    PL_TRY(begin(&q, key->hsm->anchor, policy));
+    PL_TRY(begin(&q, key->hsm, policy));
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
-    if (!q.rosters || !is_approved_as(&q, NULL) || pl_new_key_is_accepted(key, q.policy))
+    if (!q.rosters)
+        return PL_OK;
+    const bool is_approved = is_approved_as(&q, NULL);
+    if (is_approved && pl_new_key_is_accepted(key, q.policy))
         return PL_OK;
     const struct pl_hsm_result *reported = pl_change_report_of(key);
     q.key = key;
     const pl_err e = reported && take_answer(&q, reported) == PL_OK && q.accepted
                          ? PL_OK
                          : inquire(&q, pl_hsm_key_follow(key, false));
-    if (q.accepted)
+    if (q.accepted && is_approved)
         pl_new_key_accept(key, q.policy);
     if (e == PL_OK || q.refused)
         return e;

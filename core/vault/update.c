@@ -1,7 +1,9 @@
 /* Another policy for a key. The old one decides, and its principals; what is asked for is compiled
  * for them alone. */
 #include "policy/change.h"
+#include "policy/team/agents.h"
 #include "vault/data_owner.h"
+#include "vault/records/register.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,6 +63,18 @@ static uint64_t team_agrees(const struct pl_turn *t, const struct pl_env *env)
     return facts.is & pl_policy_team_owner(next, t->roster->team);
 }
 
+/* Whether the quorum's change makes agents trust a key that one caller has created. It does if the
+ * quorum has chosen all rights of agents. If the creator has chosen any, the key may be planted, and
+ * a change about something else must not legitimise it. */
+static bool accepts_key(const struct pl_turn *t)
+{
+    const struct provenance *p = &t->record->birth.provenance;
+    if (p->by != BY_MEMBER)
+        return false;
+    return p->policy[0] || pl_roster_template(t->roster, t->next->common) ||
+           !pl_policy_reaches_agents(t->policy->policy, t->roster, NULL);
+}
+
 pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_span policy)
 {
     struct pl_policy_change c;
@@ -83,7 +97,7 @@ pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_
     }
     const uint64_t team = team_agrees(t, env);
     t->agreed |= team;
-    if (team && t->record && t->record->birth.provenance.by == BY_MEMBER) {
+    if (team && t->record && accepts_key(t)) {
         t->change.birth.provenance = t->record->birth.provenance;
         t->change.birth.provenance.by = BY_QUORUM;
     }

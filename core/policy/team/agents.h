@@ -19,5 +19,9 @@ bool pl_roster_has_own_policies(const struct pl_roster *r, const char *owner);
 /* The group whose keys and records this member shares, or NULL. For the group `agents`, it is
  * PL_GROUP_AGENTS. */
 const char *pl_roster_agents_group(const struct pl_roster *r, const struct pl_roster_member *who);
+/* Whether the policy allows anything to an agent, or to a name that a later agent could get. The
+ * member `except`, who may be NULL, and the agents of its group do not count. */
+bool pl_policy_reaches_agents(const struct pl_policy *p, const struct pl_roster *r,
+                              const struct pl_roster_member *except);
 
 #endif

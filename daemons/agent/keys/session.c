@@ -173,11 +173,11 @@ static pl_err open_session(const struct agent_config *config)
     if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
         pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
                  "it is not measured input of this process, and is trusted as a file", NULL);
-    if (pl_hsm_policy_is_unapproved(session->hsm, session->new_key.policy))
-        pl_event(PL_LOG_WARN, "policy-unapproved", "text",
-                 "the team has not approved the --policy, so this agent also serves keys that one "
-                 "member has planted; approve it with `pleiad team add --policy`",
-                 NULL);
+    /* A running agent outlasts the replacement of its policy, but then serves no new key. */
+    if (!current && pl_hsm_policy_is_unapproved(session->hsm, config->new_key.policy))
+        return agent_explain(PL_FAIL(TEAM_CONSENT),
+                             "the team has not approved the --policy; have the quorum approve it "
+                             "with `pleiad team add --policy`");
     session->needs_membership = needs_membership(session, config);
     replace(session);
     session = NULL;

@@ -19,7 +19,9 @@ function serviceOf({ roster, own }, { name, role }) {
   if (role === 'admin') return '';
   if (role === 'user' && maintains(name)) return 'Maintainer';
   if (roster.members.some((other) => name === `${other.name.slice(0, 25)}-audit` && maintains(other.name))) return 'Maintainer\u2019s auditor';
-  if (groupsOf(roster, name).includes('pleiad.agents')) return 'Agent';
+  const groups = groupsOf(roster, name);
+  const hasPolicy = roster.policies.some((policy) => groups.some((group) => policy.name === `transit.${group}`));
+  if (hasPolicy || groups.includes('pleiad.agents')) return 'Agent';
   if (roster.policies.some((policy) => policy.name === `transit.${name}`)) return 'Agent with its own keys';
   return own && own.name === name ? 'This console' : '';
 }

@@ -141,9 +141,9 @@ def planted(team, agent):
     create = 'key', 'create', '--type', 'ed25519', '--policy'
     shared = team.policy_for_creators('cy', 'victim')
     team.does('cy', *create, shared, '--name', 'planted', '--replicas', '3')
-    unprotected = Agent('unprotected', '--dir', team.folder('agent2'), '--policy', shared)
-    ok('only an agent with an unapproved policy warns of it',
-       unprotected.stop() and unprotected.events('policy-unapproved') and not agent.events('policy-unapproved'))
+    done = team.at('agent2', 'agent', '--socket-dir', 'unprotected', '--policy', shared)
+    ok('an agent does not start with an unapproved policy',
+       done.returncode == 1 and 'has not approved the --policy' in done.stderr, said(done))
     for who, file, name in ('cy', shared, 'joint'), ('agent2', policy('transit'), 'own'):
         team.does(who, *create, file, '--name', name, '--threshold', '2', '-n', '3')
         reshare = 'key', 'reshare', '--key', name, '-n', '4'
@@ -161,13 +161,19 @@ def planted(team, agent):
     file, key = write('accepted.json', json.dumps(document)), ('--key', 'planted')
     approval = team.approval('ann', 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)
     shown = said(team.at('ben', 'approval', 'show', approval[1]))
-    ok('the signer is told that this accepts the key', 'whoever created it' in shown, shown)
+    ok('the signer is told that this may accept the key', 'whoever created it' in shown, shown)
     team.does('ann', 'policy', 'set', '--yes', *key, *approval, file)
+    ok('a change about something else does not', team.agent('agent2').put('sign/planted', input='')[0] == 403)
+    team.does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'allowed')
+    allow = 'key', 'allow', '--yes', '--key=allowed', '--to=agents', '--op=sign'
+    for change in allow, ('policy', 'set', '--yes', *key, policy('transit')):
+        team.does('ann', *change, *team.approval('ann', *change))
     team.does('ann', 'dev', 'down')
     team.does('ann', 'dev', 'up')
     agent = team.agent('agent2')
-    answers = [agent.put('sign/' + name, input=b64(b'text'))[0] for name in ('planted', 'own', 'joint')]
-    ok('after a restart, the vaults know which key the quorum has accepted', answers == [200, 200, 403], answers)
+    answers = [agent.put('sign/' + name, input=b64(b'text'))[0] for name in ('planted', 'allowed', 'own', 'joint')]
+    ok('after a restart, the vaults know which keys the quorum has accepted', answers == [200, 200, 200, 403],
+       answers)
 
 
 def test():

@@ -62,8 +62,8 @@ def sharing(team, first, second):
         rotated = list(pool.map(lambda agent: put(agent, 'transit/keys/whole/rotate'), (first, second)))
         ok('two rotations at once add two versions', encrypt(first, 'whole').startswith('vault:v3:'), rotated)
     ok("an agent configures the other's key", put(second, 'transit/keys/whole/config', deletion_allowed=True)[0] == 200)
-    ok('and overwrites its secret', [put(agent, 'secret/data/db', data={'a': 'b'})[1].get('version')
-                                     for agent in (first, second)] == [1, 2])
+    written = [put(agent, 'secret/data/db', data={'a': 'b'})[1] for agent in (first, second)]
+    ok('and overwrites its secret', [answer.get('version') for answer in written] == [1, 2], written, read(first.log))
     team.does('ann', 'team', 'remove', '--group', 'pleiad.agents', 'agent1', *team.quorum())
     team.does('ann', 'team', 'add', '--group', 'agents', 'agent1', *team.quorum())
     refused = put(team.agent('agent1'), 'transit/keys/whole/config', deletion_allowed=False)

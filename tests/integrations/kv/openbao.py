@@ -227,9 +227,8 @@ def test():
         found = move(agent, port, *options, 'transit')
         ok(f'no key becomes exportable with the options {options}', not unlocked() and not found['moved'], found)
 
-    unapproved = json.loads(read(policy('transit')))
-    unapproved['quotas'] = [{'id': 'reads', 'ops': ['audit'], 'max': 1000, 'per': '1h', 'by': 'key'}]
-    denied = Agent('denied', '--dir', team.folder('agent2'), '--policy', write('other.json', json.dumps(unapproved)))
+    team.does('ann', 'team', 'add', 'dan=' + team.join('dan'), *team.quorum())
+    denied = Agent('denied', '--dir', team.folder('dan'), '--policy', policy('transit'))
     found = move(denied, port, '--yes', 'transit')
     ok('an agent that may not create keys costs only one key its settings', len(unlocked()) == 1 and not found['moved']
        and 'unchanged in Vault' in found['left']['transit/keys/mac'], found['left'])
