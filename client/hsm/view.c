@@ -56,10 +56,17 @@ static pl_err read_anchor(struct pl_anchor **out, const struct pl_hsm *hsm)
                                 : pl_hsm_folder_anchor(out, hsm->app, hsm->folder);
 }
 
-/* `a` is the newer one, which also differs if it has the approved policies that `b` lacked. */
+static bool lacks_annex(const struct pl_view *v)
+{
+    const struct pl_roster *roster = pl_anchor_roster(v->anchor);
+    return roster && pl_annex_lacks(roster, PL_PART_ANNEX);
+}
+
+/* `a` is the newer one, which also differs if it has the annex or policies that `b` lacked. */
 static bool same_view(const struct pl_view *a, const struct pl_view *b)
 {
     return serial_of(a->anchor) == serial_of(b->anchor) && a->places == b->places &&
+           lacks_annex(a) >= lacks_annex(b) &&
            pl_roster_lacks_policies(pl_anchor_roster(a->anchor)) >=
                pl_roster_lacks_policies(pl_anchor_roster(b->anchor)) &&
            memcmp(a->anchor->profile_sha256, b->anchor->profile_sha256,

@@ -257,12 +257,25 @@ void pl_annexes_keep(const struct pl_chain *chain, struct pl_crypto *c, const ch
 
 /* ---- Approved policies ----------------------------------------------------------------------- */
 
-static pl_err complete_policies(struct pl_roster *r, struct pl_document_sources from,
-                                const struct pl_chain *known)
+static pl_err complete_up_to(struct pl_roster *r, struct pl_document_sources from,
+                             const struct pl_chain *known, enum pl_annex_part last)
 {
     for (size_t i = known ? known->n : 0; i-- > 0;)
-        PL_TRY(pl_annex_inherit(r, from.app->crypto, known->roster[i], PL_PART_POLICIES));
-    return pl_annex_complete(r, from, PL_PART_POLICIES);
+        PL_TRY(pl_annex_inherit(r, from.app->crypto, known->roster[i], last));
+    return pl_annex_complete(r, from, last);
+}
+
+/* The annex says whether the team is upgraded, and so what its vaults expect of a client. Most
+ * calls work without it, so a failure is no error. Returns whether the roster has just got it. */
+static bool add_annex(struct pl_roster *r, struct pl_document_sources from,
+                      const struct pl_chain *known)
+{
+    if (!r || !pl_annex_lacks(r, PL_PART_ANNEX))
+        return false;
+    if (complete_up_to(r, from, known, PL_PART_ANNEX) == PL_OK)
+        return true;
+    pl_failure_clear();
+    return false;
 }
 
 /* Unless the vaults have confirmed the roster, too few of them serve for any use of an approved
@@ -280,11 +293,12 @@ pl_err pl_anchor_complete_policies(struct pl_anchor *a, struct pl_app *app,
     for (size_t i = 0; i < chain->n; i++) {
         if (!pl_roster_lacks_policies(chain->roster[i]))
             continue;
-        const pl_err e = complete_policies(chain->roster[i], from, known);
+        const pl_err e = complete_up_to(chain->roster[i], from, known, PL_PART_POLICIES);
         const bool is_required = is_confirmed && i == chain->n - 1;
         PL_TRY(pl_err_code(e) == PL_E_ROSTER_ANNEX && !is_required ? PL_OK : e);
         has_any = true;
     }
+    has_any |= add_annex(pl_chain_head(chain), from, known);
     if (has_any && is_confirmed)
         pl_annexes_keep(chain, app->crypto, app->list_folder);
     return PL_OK;

@@ -50,7 +50,8 @@ PL_CHECKED pl_err pl_annex_complete(struct pl_roster *r, struct pl_document_sour
 void pl_annexes_keep(const struct pl_chain *chain, struct pl_crypto *c, const char *folder);
 /* Completes the approved policies of the anchor's rosters from `known`, which may be NULL, from the
  * app's folder, and from the vaults if they have confirmed the newest roster. It then fails like
- * pl_annex_obtain(). No other thread may be using the anchor. */
+ * pl_annex_obtain(). The newest roster also gets its annex, if any of those has it. No other thread
+ * may be using the anchor. */
 PL_CHECKED pl_err pl_anchor_complete_policies(struct pl_anchor *a, struct pl_app *app,
                                               const struct pl_chain *known, bool is_confirmed);
 
