@@ -75,11 +75,16 @@ static pl_err revoke_item(bool *out_missed, const struct pl_approval *item, stru
     return PL_OK;
 }
 
-pl_err pl_waiting_revoke(bool *out_is_void, const struct pl_waiting *w, struct pl_hsm *hsm)
+pl_err pl_waiting_revoke(bool *out_is_void, struct pl_waiting *w, struct pl_hsm *hsm,
+                         const struct pl_team *team)
 {
     size_t n;
+    *out_is_void = false;
+    const pl_err loaded = pl_waiting_load_overtaken(w, hsm, team);
+    if (loaded != PL_OK) /* a request that is refused for good can still be removed */
+        return pl_err_may_pass(loaded) ? loaded : PL_OK;
     struct pl_approval *const *item = pl_waiting_items(w, &n);
-    bool missed = false;
+    bool missed = n == 0;
     for (size_t i = 0; i < n; i++) {
         if (pl_approval_names_restrictions(item[i]))
             PL_TRY(revoke_item(&missed, item[i], hsm));

@@ -604,7 +604,7 @@ static pl_err remove_request(struct console *c, json_t *card, const char *id, co
         if (pl_waiting_about(v.all.at[i])->in_force)
             return pl_hsm_explain(PL_FAIL(STATEMENT_SPENT), "its change has been made");
         PL_TRY(check_may_remove(&v, v.all.at[i], person));
-        PL_TRY(pl_waiting_revoke(&(bool){false}, v.all.at[i], v.handle->hsm));
+        PL_TRY(pl_waiting_revoke(&(bool){false}, v.all.at[i], v.handle->hsm, v.reading.team));
         PL_TRY(review_remove(&v, v.all.at[i]));
         found++;
     }

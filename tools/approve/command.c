@@ -465,7 +465,7 @@ static int decline(const struct review *v)
     bool is_void = false;
     pl_err e = tool_never_join(v->r, info);
     if (e == PL_OK)
-        e = pl_waiting_revoke(&is_void, v->w, v->r->keys.hsm);
+        e = pl_waiting_revoke(&is_void, v->w, v->r->keys.hsm, v->r->team);
     if (e == PL_OK)
         e = pl_waiting_remove(v->w, v->r->keys.hsm);
     if (e != PL_OK)
