@@ -3,7 +3,7 @@ import glob
 import hashlib
 import json
 import os
-from base64 import urlsafe_b64encode
+from base64 import b64encode, urlsafe_b64decode, urlsafe_b64encode
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -28,6 +28,15 @@ def read(path):
 def operator(home):
     key = serialization.load_pem_private_key(read(f'{home}/operator.pem'), None)
     return key, b64u(key.public_key().public_bytes(DER, serialization.PublicFormat.SubjectPublicKeyInfo))
+
+
+def verifier_key(identity, use):
+    """The verifier key of a vault's "log" or "witness", from the answer of /v1/identity."""
+    name = "pleiad/vault/" + identity["vault_id"]
+    kind = {"log": 1, "witness": 4}[use]
+    raw = bytes([kind]) + urlsafe_b64decode(identity["key_list"]["statement"][use] + "=")[-32:]
+    key_id = hashlib.sha256(name.encode() + b"\n" + raw).hexdigest()[:8]
+    return f"{name}+{key_id}+{b64encode(raw).decode()}"
 
 
 def witness(endpoint, evidence):

@@ -1,6 +1,4 @@
 """The production vault and the command line on machines that a test provides."""
-import base64
-import hashlib
 import json
 import os
 import re
@@ -102,12 +100,7 @@ def note_keys(vault):
     """The verifier keys of a vault's log and witness, from its identity."""
     url = f"https://{vault.endpoint}/v1/identity"
     identity = json.loads(subprocess.check_output(["curl", "-sSk", "--noproxy", "*", "--http2", url]))
-    name, keys = "pleiad/vault/" + identity["vault_id"], {}
-    for use, kind in ("log", 1), ("witness", 4):
-        raw = bytes([kind]) + base64.urlsafe_b64decode(identity["key_list"]["statement"][use] + "=")[-32:]
-        key_id = hashlib.sha256(name.encode() + b"\n" + raw).hexdigest()[:8]
-        keys[use + "_key"] = f"{name}+{key_id}+{base64.b64encode(raw).decode()}"
-    return keys
+    return {use + "_key": configuration.verifier_key(identity, use) for use in ("log", "witness")}
 
 
 def configure(vaults):

@@ -2,7 +2,6 @@
 """The log of a running vault, read by auditors that know only the specifications: audit.py and `pleiad audit`. It is
 one log across a kill -9 and a stop; an older copy of the vault's folder, put back, is told from it; what the host writes
 into the files of the tree is never shown."""
-import base64
 import json
 import os
 import shutil
@@ -13,6 +12,7 @@ import sys
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'e2e'))
 import audit
 import vaultd
+from harness.configuration import verifier_key
 from tap import Tap
 
 tap = Tap()
@@ -36,11 +36,7 @@ def base_of(vault):
 
 def log_key(vault):
     """The log's verifier key, as the vault's identity names it."""
-    said = json.loads(get(vault.url, ['identity'])['identity'][3])
-    spki = said['key_list']['statement']['log']
-    name, public = f'pleiad/vault/{said["vault_id"]}', base64.urlsafe_b64decode(spki + '=' * (-len(spki) % 4))[-32:]
-    raw = b'\x01' + public
-    return f'{name}+{audit.sha256(name.encode(), b"%c" % 10, raw)[:4].hex()}+{base64.b64encode(raw).decode()}'
+    return verifier_key(json.loads(get(vault.url, ['identity'])['identity'][3]), 'log')
 
 
 def head(vault):

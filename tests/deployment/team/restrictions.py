@@ -28,7 +28,8 @@ def create(team, name, kind, *options, quota=None, clients=('--client', 'ann')):
     policy = json.loads(team.does('ann', 'policy', 'new', template, *clients, *options))
     if quota:
         policy['quotas'] = [{'id': 'daily', 'ops': [op], 'max': quota, 'per': '1d', 'by': 'key'}]
-    team.does('ann', 'key', *making, '--name', name, '--policy', write(name + '.json', json.dumps(policy)), input='text')
+    file = write(name + '.json', json.dumps(policy))
+    team.does('ann', 'key', *making, '--name', name, '--policy', file, input='text')
 
 
 def use(team, name, kind, *options, who='ann'):
@@ -124,10 +125,12 @@ def approvals():
     for kind in 'signer', 'cipher':
         create(team, kind, kind, '--approver', 'ben')
     for number, start in enumerate((bytes(4), b'\x80\0\0\0', b'\xff' * 4), 1):
-        team.does('ann', 'approval', 'request', '--op', 'sign', '--key', 'signer', '--out', f'one-{number}', input='text')
+        team.does('ann', 'approval', 'request', '--op', 'sign', '--key', 'signer', '--out', f'one-{number}',
+                  input='text')
         team.does('ben', 'approval', 'sign', for_all_members(team, f'one-{number}', 'signer', start), '--yes',
                   '--out', f'all-{number}')
-        works('an approval that names all four members works', use(team, 'signer', 'signer', '--approval', f'all-{number}'))
+        works('an approval that names all four members works',
+              use(team, 'signer', 'signer', '--approval', f'all-{number}'))
         ok('at three of them, so no two pairs can each use it', len(signers_in_log(team, 'signer')) == 3 * number)
 
     for kind in 'replicas', 'signer':
