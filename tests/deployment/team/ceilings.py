@@ -115,7 +115,8 @@ def fill(team):
        team.does('ben', 'approval', 'show', 'list').count('/logins/main/policies/' + 'p' * 63) == 1)
     works('200 roles are approved', add_logins(team, logins(200)))
     ok('a team below the old limits has no supplement',
-       set(annex_of(team)) == {'holds', 'logins', 'numbered_holds', 'safe_defaults', 'strict', 'typ'}, list(annex_of(team)))
+       set(annex_of(team)) == {'holds', 'logins', 'numbered_holds', 'safe_defaults', 'strict', 'typ', 'withdrawn'},
+       list(annex_of(team)))
     ok('and no warning', warnings(team) == '', warnings(team))
     team.hosts[3].kill()
     refused('it stays below them while a vault is silent', add_logins(team, logins(300)), 'its release is unknown')
@@ -176,7 +177,7 @@ def full():
     works('the team goes back to 200 roles', add_logins(team, logins(200)))
     ok('which return to the annex',
        set(annex_of(team)) == {'holds', 'logins', 'numbered_holds', 'policies_sha256', 'safe_defaults',
-                               'strict', 'typ'})
+                               'strict', 'typ', 'withdrawn'})
 
 
 def restore():
