@@ -135,7 +135,8 @@ PL_CHECKED pl_err pl_admin_plan_document(struct pl_admin *a, struct pl_span docu
 /* ---- threshold.c ----------------------------------------------------------------------------- */
 
 /* Appends a new policy. Members verify each other against its vault profiles, so a threshold key
- * keeps those in a->update if the policy does not mention any. */
+ * keeps those in a->update if the policy does not mention any. A team's key likewise keeps
+ * lifecycle.recoverable. */
 PL_CHECKED pl_err pl_admin_keep_profiles(struct pl_wr *out, const struct pl_admin *a,
                                          struct pl_span policy);
 /* NOT_A_MEMBER if a threshold key's descriptor is outdated: a change would miss some members. */

@@ -1,6 +1,8 @@
-/* What a change of policy must consider for a threshold key. */
+/* What a new policy inherits from the present one, if it omits it. */
 #include "client/change.h"
 #include "client/admin/admin.h"
+#include "client/vault_list/recoverable.h"
+#include "client/vault_list/team.h"
 
 static bool is_joint(const struct pl_admin *a)
 {
@@ -9,9 +11,27 @@ static bool is_joint(const struct pl_admin *a)
     return pl_descriptor_read(&d, NULL, text) == PL_OK && pl_descriptor_is_joint(&d);
 }
 
+/* Returns whether the policy would take a team's key out of the backups without saying so. */
+static bool drops_backups(const struct pl_admin *a, struct pl_span policy)
+{
+    struct pl_wr filled PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
+    bool is_recoverable = false;
+    for (size_t i = 0; i < a->update.vaults; i++)
+        if (a->update.at[i].was)
+            is_recoverable |= pl_policy_lifecycle(a->update.at[i].was)->recoverable;
+    return roster && is_recoverable && pl_team_fill(&filled, policy, roster->team) == PL_OK &&
+           pl_policy_forgets_backups(roster, pl_wr_span(&filled));
+}
+
 pl_err pl_admin_keep_profiles(struct pl_wr *out, const struct pl_admin *a, struct pl_span policy)
 {
+    struct pl_wr saved PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     struct pl_span profiles = {0};
+    if (drops_backups(a, policy)) {
+        PL_TRY(pl_policy_with_backups(&saved, policy));
+        policy = pl_wr_span(&saved);
+    }
     for (size_t i = 0; !profiles.n && i < a->update.vaults; i++)
         if (a->update.at[i].was)
             profiles = pl_json_member(pl_policy_text(a->update.at[i].was), "vault_profiles");

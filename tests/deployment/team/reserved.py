@@ -120,8 +120,8 @@ def policies(team):
         team.refuses(f'taking away {what}', 'remove or limit the right to audit', 'ben', *changed(change))
     unrecoverable = changed(lambda p: p['lifecycle'].update(recoverable=False))
     team.refuses('taking the key out of the backups', 'take a key out of the backups', 'ben', *unrecoverable)
-    team.refuses('also by omission', 'take a key out of the backups', 'ben',
-                 *changed(lambda p: p['lifecycle'].pop('recoverable')))
+    team.does('ben', *changed(lambda p: p['lifecycle'].pop('recoverable')))
+    ok('an omission leaves it there', team.policy_of('release')['lifecycle']['recoverable'])
     team.repairs('after the refusals')
     ok('the policy is unchanged', team.policy_of('release')['lifecycle'] == base['lifecycle'] and
        team.policy_of('release')['operations'] == base['operations'])
