@@ -260,6 +260,36 @@ static pl_err explain_vacancy(pl_err e, const struct reshare *r)
                                         : "");
 }
 
+static bool is_bound(const struct reshare *r)
+{
+    return pl_selection_is_bound(r->c->run, &r->view.m, r->ceremony.m.has_absent);
+}
+
+/* A repair gives no provider k members anew. A person's reshare avoids that only where it can. */
+static pl_err begin_choice(struct pl_choice *out, const struct reshare *r, size_t k)
+{
+    struct pl_choice_rule rule = {
+        .n = r->n, .vendors = r->ceremony.m.vendors, .k = k, .keeps_apart = r->repairs};
+    if (r->repairs)
+        PL_TRY(pl_custody_tolerated(&rule.tolerated, r->c));
+    else if (is_bound(r))
+        rule.k = 0;
+    pl_selection_begin(out, r->c->run, rule);
+    return PL_OK;
+}
+
+static pl_err fill_places(struct pl_choice *s, const struct reshare *r)
+{
+    PL_EACH_COPY(copy, &r->c->plan)
+        describe_candidate(s, r, copy);
+    if (r->repairs && is_bound(r))
+        PL_TRY(pl_selection_require_apart(s));
+    const pl_err e = pl_selection_fill(s, r->n);
+    if (e != PL_OK && s->n < r->n && r->view.m.encrypts && !s->kept_apart)
+        return explain_vacancy(e, r);
+    return e;
+}
+
 static pl_err choose_members(struct reshare *r)
 {
     struct pl_choice s;
@@ -271,14 +301,7 @@ static pl_err choose_members(struct reshare *r)
         return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
                                               "members; unfreeze it first");
     r->n = (unsigned)n;
-    struct pl_choice_rule rule = {
-        .n = n, .vendors = r->ceremony.m.vendors, .k = k, .keeps_apart = r->repairs};
-    const bool is_bound = pl_selection_is_bound(r->c->run, &r->view.m, r->ceremony.m.has_absent);
-    if (r->repairs)
-        PL_TRY(pl_custody_tolerated(&rule.tolerated, r->c));
-    else if (is_bound)
-        rule.k = 0;
-    pl_selection_begin(&s, r->c->run, rule);
+    PL_TRY(begin_choice(&s, r, k));
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
         PL_TRY(keeper_of(&r->next[i], r, i + 1));
@@ -291,14 +314,7 @@ static pl_err choose_members(struct reshare *r)
                               "%zu vaults would be members, and the key is to have %zu; name each "
                               "one that leaves with --replace",
                               s.n, n);
-    PL_EACH_COPY(copy, &r->c->plan)
-        describe_candidate(&s, r, copy);
-    if (r->repairs && is_bound)
-        PL_TRY(pl_selection_require_apart(&s));
-    const pl_err e = pl_selection_fill(&s, n);
-    if (e != PL_OK && s.n < n && r->view.m.encrypts && !s.kept_apart)
-        return explain_vacancy(e, r);
-    PL_TRY(e);
+    PL_TRY(fill_places(&s, r));
     number_members(r, &s);
     r->ceremony.m.threshold = k;
     return k == r->view.m.k ? PL_OK : pl_selection_check_threshold(&s, r->c->run, r->c->crypto, k);

@@ -461,6 +461,14 @@ static pl_err keep_owners(struct repair *r, struct pl_each_key *each)
     return PL_OK;
 }
 
+/* After a failure, the next repair does this. */
+static void update_memos(const struct repair *r)
+{
+    if (r->maintains)
+        (void)!pl_health_remember_hosts(r->inventory, r->run.hsm);
+    pl_deletions_expire(r->run.hsm, r->inventory);
+}
+
 static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
 {
     if (r->order.records_only)
@@ -482,10 +490,8 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     each->total += pl_repair_tracked(r);
     each->total += review(r, true, true);
     pl_repair_untrack_deleted(r);
-    if (r->maintains && !r->order.dry_run) /* after a failure, the next repair does it */
-        (void)!pl_health_remember_hosts(r->inventory, r->run.hsm);
     if (!r->order.dry_run)
-        pl_deletions_expire(r->run.hsm, r->inventory);
+        update_memos(r);
     return keep_owners(r, each);
 }
 

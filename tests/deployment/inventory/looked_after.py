@@ -57,7 +57,8 @@ def created():
            said(done))
     works('a key is frozen through it', team.at('ann', 'key', 'freeze', '--key', './members.key'))
     ok('and then does not sign', team.at('ann', *SIGN, '--key', './members.key', input='text').returncode == 1)
-    works('a key is copied through it', team.at('ann', 'key', 'replicate', '--key', './replicas.key', '--replicas', '3'))
+    works('a key is copied through it',
+          team.at('ann', 'key', 'replicate', '--key', './replicas.key', '--replicas', '3'))
     create(lambda *args, **more: team.at('ann', *args, **more), SINGLE)
 
     document = json.loads(team.does('ann', 'policy', 'render', '--key', './secret.key', '--json'))[0]['policy']

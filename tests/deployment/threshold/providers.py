@@ -46,7 +46,8 @@ def test():
     ok('no key is exposed', 'aws alone can' not in json.dumps(team.status()['advice']))
     leaving = min(members('ed25519') - {first})
     refused('a hand-over exposes none either',
-            team.at('ann', 'key', 'hand-over', '--key', 'ed25519', '--from', leaving, '--to', second), 'give aws enough')
+            team.at('ann', 'key', 'hand-over', '--key', 'ed25519', '--from', leaving, '--to', second),
+            'give aws enough')
     team.does('ann', 'key', 'reshare', '--key', 'everywhere')
     ok('a reshare accepts the exposure', members('everywhere') == vaults(team))
     later = [f'later-{i}' for i in range(6)]
