@@ -49,6 +49,11 @@ typedef bool pl_pgp_readable_fn(struct pl_span primary, struct pl_span packet);
  * and for an unreadable signature that may revoke a remaining key or make it expire. (prune.c) */
 PL_CHECKED pl_err pl_pgp_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span cert,
                                pl_pgp_readable_fn *readable);
+/* Whether this primary key or subkey has a revocation that names one of the certificate's
+ * designated revokers as its issuer. The revocation is not verified, because the certificate lacks
+ * the revoker's key. (prune.c) */
+bool pl_pgp_is_revoked_by_revoker(struct pl_span cert,
+                                  const uint8_t key_id[static PL_PGP_KEY_ID_BYTES]);
 
 /* Removes the first encrypted message from *rest: session key packets, then one SEIPD packet. */
 PL_CHECKED pl_err pl_pgp_next_message(struct pl_span *out, struct pl_span *rest);

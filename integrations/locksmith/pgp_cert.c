@@ -139,6 +139,21 @@ static pl_err find_primary(rnp_key_handle_t *out, rnp_ffi_t store)
     return PL_OK;
 }
 
+/* librnp ignores designated revokers. This reads the store's certificate, because the designation
+ * and the revocation may have come with different copies. */
+static pl_err obey_revokers(struct pl_pgp_cert *cert, rnp_key_handle_t primary)
+{
+    rnp_output_t merged PL_CLEANUP(free_output) = NULL;
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    RNP_TRY(rnp_output_to_memory(&merged, 0));
+    RNP_TRY(rnp_key_export(primary, merged, RNP_KEY_EXPORT_PUBLIC | RNP_KEY_EXPORT_SUBKEYS));
+    RNP_TRY(rnp_output_memory_get_buf(merged, &bytes, &n, false));
+    for (struct pl_pgp_key *key = cert->key; key < cert->key + cert->keys; key++)
+        key->revoked |= pl_pgp_is_revoked_by_revoker(pl_span(bytes, n), key->id.id);
+    return PL_OK;
+}
+
 pl_err pl_pgp_cert_load(struct pl_pgp_cert *cert, struct pl_span bytes)
 {
     RNP_SCOPE;
@@ -161,7 +176,7 @@ pl_err pl_pgp_cert_load(struct pl_pgp_cert *cert, struct pl_span bytes)
         PL_TRY(describe_key(&cert->key[1 + i], subkey));
     }
     cert->keys = 1 + subkeys;
-    return PL_OK;
+    return obey_revokers(cert, primary);
 }
 
 void pl_pgp_cert_free(struct pl_pgp_cert *cert)

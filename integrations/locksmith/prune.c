@@ -104,12 +104,17 @@ static bool is_own(const struct pruning *c, const struct pl_pgp_packet *p)
            memmem(p->body.p, p->body.n, c->key_id, sizeof(c->key_id));
 }
 
-static struct pl_span signed_subpacket(const struct pl_pgp_packet *p, unsigned type)
+static struct pl_span signed_area(const struct pl_pgp_packet *p)
 {
     struct pl_rd r = pl_rd(p->body);
     const bool has_subpackets = pl_rd_be32(&r) >> 24 == VERSION;
     const struct pl_span hashed = pl_rd_bytes(&r, pl_rd_be16(&r));
-    return has_subpackets ? pl_pgp_subpacket(hashed, type) : pl_span(NULL, 0);
+    return has_subpackets ? hashed : pl_span(NULL, 0);
+}
+
+static struct pl_span signed_subpacket(const struct pl_pgp_packet *p, unsigned type)
+{
+    return pl_pgp_subpacket(signed_area(p), type);
 }
 
 static void find_newest(struct newest *out, const struct pruning *c, struct pl_span packets)
@@ -288,11 +293,66 @@ static pl_err put_certificate(struct pl_wr *out, size_t *unsupported, const stru
     return pl_wr_end(out);
 }
 
+/* The id is zeros if the packet is too long for a key. */
+static void key_id_of(uint8_t out[static PL_PGP_KEY_ID_BYTES], const struct pl_pgp_packet *key)
+{
+    uint8_t fingerprint[PL_PGP_FINGERPRINT_BYTES];
+    if (!pl_pgp_fingerprint(fingerprint, key->body))
+        memset(fingerprint, 0, sizeof(fingerprint));
+    memcpy(out, fingerprint + sizeof(fingerprint) - PL_PGP_KEY_ID_BYTES, PL_PGP_KEY_ID_BYTES);
+}
+
+/* Whether one of the packets is a revocation of this type that names this issuer. */
+static bool has_revocation_by(struct pl_span packets, unsigned type, const uint8_t *key_id)
+{
+    for (struct pl_pgp_packet p; next_packet(&p, &packets);)
+        if (type_of(&p) == type && memmem(p.body.p, p.body.n, key_id, PL_PGP_KEY_ID_BYTES))
+            return true;
+    return false;
+}
+
+/* The same for any revoker that the self-signatures of `cert` designate. Each designation has a
+ * class, an algorithm and the revoker's fingerprint. */
+static bool has_designated_revocation(const struct pruning *c, struct pl_span cert,
+                                      struct pl_span packets, unsigned type)
+{
+    for (struct pl_pgp_packet p; next_packet(&p, &cert);) {
+        struct pl_span area = is_own(c, &p) ? signed_area(&p) : pl_span(NULL, 0);
+        for (struct pl_span revoker; (revoker = pl_pgp_subpacket(area, REVOCATION_KEY)).p;) {
+            if (revoker.n == 2 + PL_PGP_FINGERPRINT_BYTES &&
+                has_revocation_by(packets, type, revoker.p + revoker.n - PL_PGP_KEY_ID_BYTES))
+                return true;
+            area.n = (size_t)(revoker.p - area.p) - 1; /* it now ends inside this subpacket */
+        }
+    }
+    return false;
+}
+
+bool pl_pgp_is_revoked_by_revoker(struct pl_span cert,
+                                  const uint8_t key_id[static PL_PGP_KEY_ID_BYTES])
+{
+    struct pruning c = {};
+    struct pl_span rest = cert;
+    for (struct component part; next_component(&part, &rest);) {
+        uint8_t id[PL_PGP_KEY_ID_BYTES];
+        const bool is_primary = part.head.tag == PL_PGP_PUBLIC_KEY;
+        if (!is_primary && part.head.tag != PL_PGP_PUBLIC_SUBKEY)
+            continue;
+        key_id_of(id, &part.head);
+        if (is_primary)
+            memcpy(c.key_id, id, sizeof(id));
+        if (memcmp(id, key_id, sizeof(id)) != 0)
+            continue;
+        return is_primary ? has_designated_revocation(&c, cert, cert, KEY_REVOCATION)
+                          : has_designated_revocation(&c, cert, part.rest, SUBKEY_REVOCATION);
+    }
+    return false;
+}
+
 pl_err pl_pgp_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span cert,
                     pl_pgp_readable_fn *readable)
 {
     struct pruning c = {.readable = readable};
-    uint8_t fingerprint[PL_PGP_FINGERPRINT_BYTES];
     char owner[OWNER_MAX];
     struct pl_span rest = cert;
     *out = pl_wr_heap(cert.n);
@@ -301,8 +361,7 @@ pl_err pl_pgp_prune(struct pl_wr *out, size_t *out_unsupported, struct pl_span c
     PL_LS_REQUIRE(!rest.n, PGP_FORMAT, "expected one certificate, found several");
     rest = cert;
     PL_TRY(pl_pgp_packet(&c.primary, &rest));
-    if (pl_pgp_fingerprint(fingerprint, c.primary.body))
-        memcpy(c.key_id, fingerprint + sizeof(fingerprint) - sizeof(c.key_id), sizeof(c.key_id));
+    key_id_of(c.key_id, &c.primary);
     survey(&c, cert);
     pl_ls_printable(owner, sizeof(owner), c.owner.n ? c.owner : PL_LIT("(no user id)"));
     return PL_LS_EXPLAIN(put_certificate(out, out_unsupported, &c, cert), "%s", owner);

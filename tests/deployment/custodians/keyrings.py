@@ -53,6 +53,9 @@ def harmless():
         "strangers' unreadable certifications that mention the owner": own.certificate(mentions),
         "strangers' revocations":
             own.certificate(at_end=foreign_signature(p.REVOCATION, 5) + foreign_signature(p.REVOCATION)),
+        "a revocation by somebody other than the designated revoker": own.certificate(
+            at_end=own.sign(p.DIRECT, subpackets=p.subpacket(12, b'\x80\x16' + colleague.fingerprint)) +
+            stranger.sign(p.REVOCATION)),
         'an Ed448 revoker': own.certificate(at_end=own.sign(p.DIRECT, subpackets=ED448_REVOKER)),
         'a flood of certifications': own.certificate(flood),
         'a large photo': own.certificate(own.photo(1100000)),
@@ -78,6 +81,14 @@ def disqualifying():
             (own.certificate(at_end=unknown + own.sign(p.REVOCATION)), 'is revoked'),
         'a revocation that names no issuer':
             (own.certificate(at_end=own.sign(p.REVOCATION, names_issuer=False)), 'is revoked'),
+        "a designated revoker's revocation":
+            (own.certificate(at_end=revoker + stranger.sign(p.REVOCATION)), 'is revoked'),
+        'a revocation by the first of two revokers': (own.certificate(
+            at_end=own.sign(p.DIRECT, subpackets=b''.join(
+                p.subpacket(12, b'\x80\x16' + one.fingerprint) for one in (stranger, colleague))) +
+            stranger.sign(p.REVOCATION)), 'is revoked'),
+        "a designated revoker's revocation of the subkey": (own.certificate(
+            at_end=stranger.sign(p.SUBKEY_REVOCATION, subkey) + revoker), 'no valid encryption key'),
         'an unreadable revocation':
             (own.certificate(at_end=own.sign(p.REVOCATION, subpackets=p.UNKNOWN_AND_CRITICAL)), unreadable),
         'an unreadable revocation, where another key may revoke':
