@@ -55,7 +55,8 @@ class Suite:
     def start(self, temporary: Path, options: argparse.Namespace) -> Job:
         self.lane = temporary.name
         self.record().forget()
-        env = {**environment(), 'PL_PLANTED_LIMIT': f'{300 * SLOW:.0f}', 'CHECK_SLOW': f'{SLOW:g}'}
+        env = {**environment(), 'PL_PLANTED_LIMIT': f'{300 * SLOW:.0f}', 'CHECK_SLOW': f'{SLOW:g}',
+               'PLEIAD_RAM_DISK': 'yes'}  # The lanes may be on a tmpfs.
         if self.records_each_test:
             env.update(CHECK_RECORD=self.name, CHECK_RESUME='1' if options.resume else '',
                        CHECK_SELECTED='1' if options.selected else '', CHECK_TURN=options.turn)

@@ -24,16 +24,11 @@ static _Thread_local char open_detail[512];
 /* A client meets the same rosters, collateral and statements in many contexts. */
 struct pl_verified pl_verified_by_client;
 
-static void warn_on_standard_error(const char *text)
-{
-    (void)dprintf(STDERR_FILENO, "pleiad: warning: %s\n", text);
-}
-
 /* A container often cannot raise its limit of locked memory, so every program that has the library
- * goes on with a warning. A vault does not link the library, and refuses to start. */
+ * goes on if no swap can expose its secrets. A vault does not link the library, and refuses to start. */
 __attribute__((constructor)) static void tolerate_memory_limit(void)
 {
-    pl_locked_tolerate_limit(warn_on_standard_error);
+    pl_locked_tolerate_limit();
 }
 
 struct pl_interval pl_app_now(void) { return pl_clock_about(PL_CLOCK_SKEW_S); }

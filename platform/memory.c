@@ -1,17 +1,16 @@
 #include "platform/memory_limit.h"
 #include "platform/platform.h"
+#include "platform/swap.h"
 
 #include <errno.h>
 #include <sched.h>
-#include <stdatomic.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-static pl_unlocked_warning *warn_unlocked; /* NULL: every mapping must be locked */
+static bool tolerates_limit;
 
-void pl_locked_tolerate_limit(pl_unlocked_warning *warn) { warn_unlocked = warn; }
+void pl_locked_tolerate_limit(void) { tolerates_limit = true; }
 
 static size_t page(void)
 {
@@ -27,23 +26,6 @@ static bool advise(uint8_t *base, size_t size, int advice)
     return madvise(base, size, advice) == 0 || (errno == ENOSYS && pl_library_os());
 }
 
-static void report_unlocked(bool first_page_too)
-{
-    static atomic_bool reported[2];
-    struct rlimit limit = {0};
-    char text[400];
-    if (atomic_exchange(&reported[first_page_too], true))
-        return;
-    (void)getrlimit(RLIMIT_MEMLOCK, &limit);
-    (void)snprintf(text, sizeof(text),
-                   "this process may lock only %llu KiB of memory, so %s are not locked and can be "
-                   "written to swap; raise the limit (ulimit -l), or use no unencrypted swap",
-                   (unsigned long long)limit.rlim_cur / 1024,
-                   first_page_too ? "some private keys, passphrases, shares and secrets"
-                                  : "its buffers for large shares, secrets and imported keys");
-    warn_unlocked(text);
-}
-
 /* Gramine reports a limit of 64 KiB, although its mlock always succeeds. */
 unsigned pl_threads_fitting(unsigned cores_each, size_t locked_bytes_each)
 {
@@ -56,16 +38,13 @@ unsigned pl_threads_fitting(unsigned cores_each, size_t locked_bytes_each)
     return pl_library_os() || n < fitting ? n : (unsigned)fitting;
 }
 
-/* Keys and small secrets fit into the first page, so that one is locked if possible. mlock fails
- * with EPERM if the limit is 0. */
+/* mlock fails with EPERM if the limit is 0. Swap can be turned on at any time, so each failure
+ * examines it. */
 static bool lock(uint8_t *base, size_t size)
 {
     if (mlock(base, size) == 0)
         return true;
-    if (!warn_unlocked || (errno != ENOMEM && errno != EPERM))
-        return false;
-    report_unlocked(size == page() || mlock(base, page()) != 0);
-    return true;
+    return tolerates_limit && (errno == ENOMEM || errno == EPERM) && !pl_swap_is_exposed("");
 }
 
 /* The part between the guard pages: usable, locked, private to this process and its running. */

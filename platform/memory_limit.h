@@ -5,14 +5,10 @@
 
 #include <stddef.h>
 
-/* Receives a sentence for a person, in any thread. */
-typedef void pl_unlocked_warning(const char *text);
-
-/* From now on, a mapping that cannot be locked as a whole has only its first page locked, or none.
- * It keeps its guard pages, and stays out of core dumps and child processes. `warn` is called at
- * most once in each of these two cases, and says what can be swapped out. Call this function before
- * any thread is started. */
-void pl_locked_tolerate_limit(pl_unlocked_warning *warn);
+/* From now on, a mapping that cannot be locked is used as it is, unless it could reach swap that is
+ * not encrypted. It keeps its guard pages, and stays out of core dumps and child processes. Call
+ * this function before any thread is started. */
+void pl_locked_tolerate_limit(void);
 
 /* Returns how many threads this process has both cores and lockable memory for, if each takes this
  * much of them. That can be 0. */

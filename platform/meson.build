@@ -4,7 +4,7 @@ subdir('input')
 libcurl_headers = dependency('libcurl').partial_dependency(compile_args: true, includes: true)
 lib_platform = static_library('pl_platform', input_sources,
   'clock.c', 'cpu.c', 'entropy.c', 'failure.c', 'file.c', 'http.c', 'library.c', 'lock.c', 'name.c', 'memory.c',
-  'metrics.c', 'process.c', 'retry.c', 'short_path.c', 'stamp.c', 'unix.c',
+  'metrics.c', 'process.c', 'replaceable.c', 'retry.c', 'short_path.c', 'stamp.c', 'swap.c', 'unix.c',
   include_directories: root_inc, dependencies: libcurl_headers, link_with: lib_base)
 platform_dep = declare_dependency(link_with: lib_platform)
 subdir('tee')

@@ -30,7 +30,7 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
 
 pl_err tool_read_anchor(struct pl_wr *out, const char *path)
 {
-    pl_warn_if_replaceable(path);
+    PL_TRY(pl_require_irreplaceable(path));
     return tool_read(out, path, TOOL_FILE_MAX);
 }
 

@@ -118,7 +118,7 @@ static pl_err read_anchor_text(struct pl_hsm *hsm, const char *path, bool must_b
         return pl_hsm_explain(PL_FAIL(FILE_MISSING), "%s: not in this process's measured input",
                               name);
     if (!measured.p) {
-        pl_warn_if_replaceable(path);
+        PL_TRY(pl_require_irreplaceable(path));
         return pl_file_read(&hsm->anchor_text, path, ANCHOR_BYTES);
     }
     PL_REQUIRE(measured.n <= ANCHOR_BYTES, ANCHOR_FORM);
@@ -174,7 +174,7 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given,
     if (config.connections > CONNECTIONS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d connections", CONNECTIONS_MAX);
     if (config.folder)
-        PL_TRY(pl_hsm_explain(open_folder(hsm, config.folder), "%s", config.folder));
+        PL_TRY(pl_explain_at(open_folder(hsm, config.folder), config.folder));
     hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
     hsm->default_deadline = config.deadline_ms == 0;
     hsm->patience_ms = config.patience_ms;

@@ -28,7 +28,8 @@ static const enum use uses[PL_E_COUNT] = {
     [PL_E_KEY_THRESHOLD] = MAY_REPLACE,      [PL_E_THRESHOLD_TYPE] = MAY_REPLACE,
     [PL_E_RECORD_FEW] = MAY_REPLACE,         [PL_E_TEAM_CHANGE] = REPLACES_CAUSE,
     [PL_E_TEAM_CONSENT] = MAY_REPLACE,       [PL_E_CREATE_DENIED] = MAY_REPLACE,
-    [PL_E_ROSTER_FORK] = MAY_REPLACE,
+    [PL_E_ROSTER_FORK] = MAY_REPLACE,        [PL_E_HOME_OTHERS] = MAY_REPLACE,
+    [PL_E_RECORD_ALTERED] = MAY_REPLACE,
 };
 
 /* The offset of the first `mark` in `s`, or s.n. */

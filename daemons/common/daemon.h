@@ -84,8 +84,6 @@ enum pl_level { PL_LOG_ERROR = 1, PL_LOG_WARN, PL_LOG_INFO };
 void pl_event(enum pl_level level, const char *event, ...) __attribute__((sentinel));
 /* The same for an error: its code, sentence and site, and what it concerns (may be NULL). */
 void pl_event_error(const char *event, const char *what, pl_err e);
-/* Logs the warning of pl_locked_tolerate_limit(). */
-void pl_event_unlocked(const char *text);
 /* A number as text for pl_event, in a ring of 8 buffers of this thread. */
 const char *pl_num(uint64_t n);
 

@@ -68,11 +68,6 @@ void pl_event_error(const char *event, const char *what, pl_err e)
              pl_code_text(c), "site", site, NULL);
 }
 
-void pl_event_unlocked(const char *text)
-{
-    pl_event(PL_LOG_WARN, "memory-not-locked", "text", text, NULL);
-}
-
 static bool not_fetched_yet(const char *dir, pl_err e)
 {
     return e != PL_OK && pl_service_defaulted(dir) &&

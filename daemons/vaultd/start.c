@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/vfs.h>
@@ -215,14 +216,24 @@ static pl_err with_root(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, cons
     return tell_root(vd, with_seal_key(vd, use));
 }
 
-static void warn_about_directory(const char *dir)
+/* An existing vault only warns, because its keys can be handed over only while it runs. Simulated
+ * hardware is for trials anyway. Under Gramine, the launcher examines the host's directory. */
+static pl_err check_durability(const struct vaultd *vd, bool is_new)
 {
+    const char *accepted = getenv("PLEIAD_RAM_DISK");
     struct statfs fs;
-    if (statfs(dir, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
-        pl_event(PL_LOG_WARN, "ram-disk", "dir", dir, "text",
-                 "this directory is in memory, so a reboot destroys the vault's keys and log; "
-                 "move it to a disk",
-                 NULL);
+    if (pl_library_os() || statfs(vd->opt.dir, &fs) != 0 ||
+        (fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC))
+        return PL_OK;
+    const bool is_trial = strncmp(pl_tee_self(vd->tee)->tee, "sim", 3) == 0 ||
+                          (accepted && strcmp(accepted, "yes") == 0);
+    const bool refuses = is_new && !is_trial;
+    pl_event(refuses ? PL_LOG_ERROR : PL_LOG_WARN, "ram-disk", "dir", vd->opt.dir, "text",
+             "this directory is in memory, so a reboot destroys the vault's keys and log; move it "
+             "to a disk",
+             NULL);
+    PL_REQUIRE(!refuses, FILE_KIND);
+    return PL_OK;
 }
 
 /* An existing vault only warns, because its keys can be handed over only while it runs. */
@@ -279,7 +290,7 @@ static pl_err open_root(struct vaultd *vd)
     if (e != PL_OK)
         return fail_at("directory", &place, e);
     if (!vd->copy)
-        warn_about_directory(vd->opt.dir);
+        PL_TRY(check_durability(vd, found != PL_FOUND_VAULT));
     if (found == PL_FOUND_VAULT)
         return open_existing(vd);
     vd->opened = PL_API_UNLOCK_SEAL;

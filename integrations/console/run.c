@@ -2,7 +2,6 @@
 #include "integrations/console/changes.h"
 #include "integrations/console/owners.h"
 #include "integrations/console/waiting.h"
-#include "platform/memory_limit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -84,7 +83,6 @@ static pl_err serve(struct console *c)
     const int signals PL_CLEANUP(pl_fd_cleanup) = pl_daemon_signals();
     struct pollfd wait = {.fd = signals, .events = POLLIN};
     PL_REQUIRE(signals >= 0, DAEMON_START);
-    pl_locked_tolerate_limit(pl_event_unlocked);
     const pl_err e = start(c);
     if (e == PL_OK)
         pl_notify("READY=1");

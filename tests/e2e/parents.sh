@@ -1,15 +1,14 @@
 #!/bin/bash
-# The warning that another user could replace a folder or an anchor.
+# A folder or an anchor that another user could replace is refused.
 . "$(dirname "$0")/lib.sh"
 cd "$work" || exit 99
 umask 022
 unset SUDO_UID
 
-# warns PART ARGUMENT...: the command names that part of the path, once.
-warns() {
+# refuses PART ARGUMENT...: the command fails, and names that part of the path.
+refuses() {
     part=$1; shift
-    "$PLEIAD" "$@" > out 2> err
-    says "warning: other users can replace .* through [^ ]*/$part;" && [ "$(grep -c 'other users' err)" = 1 ]
+    ! "$PLEIAD" "$@" > out 2> err && says "other users can replace it through [^ ]*/$part,"
 }
 
 # quiet FOLDER [WRAPPER...]
@@ -30,13 +29,19 @@ ln -s loop loop
 echo '{}' | tee open/anchor.json > loose.json
 chmod 666 loose.json
 
-ok "a writable ancestor is named" warns open constellation init --dir open/inner/home
-ok "and the command still works" run 0 "$PLEIAD" constellation init --dir open/inner/home
-ok "the library checks it too" warns open sign --key any --dir open/inner/home loose.json
-ok "a link is followed" warns open constellation init --dir bad
-ok "also through a directory that has only another link" warns open constellation init --dir chain
-ok "an anchor's directory is checked" warns open sign --key any --dir good --anchor open/anchor.json loose.json
-ok "so is its file" warns loose.json vault list --signed --dir good --anchor loose.json
+ok "a writable ancestor is named" refuses open constellation init --dir open/inner/home
+ok "and nothing is stored there" test -z "$(ls open/inner/home)"
+ok "unless that directory is declared private" quiet open/inner/home env PLEIAD_TRUSTED_DIR=open
+ok "unlocking at boot checks it" refuses open luks unlock --dir open/inner/home
+mkdir boot && cp -p loose.json boot/anchor.json
+ok "and the anchor in its folder" refuses anchor.json luks unlock --dir boot
+mv boot/anchor.json boot/team.json
+ok "as a command does in a folder that others can enter" refuses team.json status --dir boot
+ok "the library checks it too" refuses open sign --key any --dir open/inner/home loose.json
+ok "a link is followed" refuses open constellation init --dir bad
+ok "also through a directory that has only another link" refuses open constellation init --dir chain
+ok "an anchor's directory is checked" refuses open sign --key any --dir good --anchor open/anchor.json loose.json
+ok "so is its file" refuses loose.json vault list --signed --dir good --anchor loose.json
 ok "a loop of links ends" run 1 "$PLEIAD" vault list --signed --dir good --anchor loop
 ok "a link between safe directories is accepted" quiet good
 ok "so is a sticky directory" quiet sticky/home
@@ -48,7 +53,7 @@ if [ "$(id -u)" != 0 ]; then
     finish
 fi
 chown 54321 foreign
-ok "another user's directory is named" warns foreign constellation init --dir foreign/home
+ok "another user's directory is named" refuses foreign constellation init --dir foreign/home
 ok "unless that user has run sudo" quiet foreign/home env SUDO_UID=54321
 if unshare -r true 2> /dev/null; then
     ok "or is outside the user namespace" quiet foreign/home unshare -r
@@ -59,11 +64,11 @@ if unshare -m true 2> /dev/null; then
 fi
 ln -s home sticky/link
 chown -h 54321 sticky/link
-ok "another user's link in a sticky directory is named" warns link vault list --signed --dir sticky/home --anchor sticky/link
+ok "another user's link in a sticky directory is named" refuses link vault list --signed --dir sticky/home --anchor sticky/link
 chgrp users group
-ok "so is a shared group's directory" warns group constellation init --dir group/home
+ok "so is a shared group's directory" refuses group constellation init --dir group/home
 chgrp 54321 group
-ok "and an unknown group's" warns group constellation init --dir group/home
+ok "and an unknown group's" refuses group constellation init --dir group/home
 ok "unless the process was given that group, as a pod is" quiet group/home setpriv --groups 54321
 chmod 755 .
 chown -R daemon:daemon group

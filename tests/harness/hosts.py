@@ -148,7 +148,8 @@ def make_packages(more_programs, tree):
     for name in MASKED:
         os.symlink('/dev/null', 'packages/' + name)
     os.mkdir('packages/lib/systemd/system/pleiad-vaultd.service.d')
-    put('packages/lib/systemd/system/pleiad-vaultd.service.d/swtpm.conf', f'[Service]\nEnvironment=PLEIAD_TPM={TPM}\n')
+    put('packages/lib/systemd/system/pleiad-vaultd.service.d/swtpm.conf',
+        f'[Service]\nEnvironment=PLEIAD_TPM={TPM} PLEIAD_RAM_DISK=yes\n')
     must('chmod -R a+rX packages')
 
 

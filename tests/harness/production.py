@@ -20,7 +20,7 @@ class Machine:
     def command(self, *argv):
         inherited = {k: v for k, v in os.environ.items() if not k.startswith("PLEIAD_")}
         return {"args": self.prefix + list(argv), "cwd": path(),
-                "env": {**inherited, "PLEIAD_HOME": path("home"), **self.env}}
+                "env": {**inherited, "PLEIAD_HOME": path("home"), "PLEIAD_RAM_DISK": "yes", **self.env}}
 
     def but(self, **env):
         return Machine(self.prefix, **{**self.env, **env})

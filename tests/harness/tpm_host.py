@@ -65,7 +65,8 @@ class Host(Machine):
         with open(self.name + '/log', 'a') as log:
             while not self.vault or self.vault.wait() == RESTART:
                 self.vault = start(vaultd, '--dir', self.name + '/vault', '--workers', '1', '--listen', self.address,
-                                   '--operator', operator, env={**os.environ, **self.env}, stdout=log, stderr=log)
+                                   '--operator', operator, stdout=log, stderr=log,
+                                   env={**os.environ, 'PLEIAD_RAM_DISK': 'yes', **self.env})
 
     def start(self):
         self.vault, log = None, write(self.name + '/log', '')

@@ -22,6 +22,7 @@ unit_tests = {
   'tee': [tee_dep],
   'tee_hardware': [tee_hardware_dep],
   'platform': [platform_dep],
+  'swap': [platform_dep],
   'input': [platform_dep],
   'shamir': [jansson],
   'share': [],

@@ -2,7 +2,6 @@
 #include "daemons/agent/server/server.h"
 #include "daemons/agent/auth/auth.h"
 #include "daemons/agent/kv/kv.h"
-#include "platform/memory_limit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -255,7 +254,6 @@ static pl_err check_platform(void)
 pl_err agent_run(const struct agent_config *config, char detail[static AGENT_DETAIL_SIZE])
 {
     int ready = -1;
-    pl_locked_tolerate_limit(pl_event_unlocked);
     pl_err e = check_platform();
     if (e == PL_OK && config->detach)
         e = detach(&ready);

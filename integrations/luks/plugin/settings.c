@@ -1,4 +1,5 @@
 #include "integrations/luks/plugin/settings.h"
+#include "platform/replaceable.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -94,6 +95,19 @@ static bool number(struct plugin_settings *s, const char *name, unsigned max, un
     return (!*end && value <= max) || refuse(s, "%s must be a number of at most %u", name, max);
 }
 
+static bool is_irreplaceable(struct plugin_settings *s, const char *path)
+{
+    char cause[PL_REPLACEABLE_SIZE];
+    return !path || !pl_path_is_replaceable(cause, path) || refuse(s, "%s: %s", path, cause);
+}
+
+static bool has_irreplaceable(struct plugin_settings *s, const char *file)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/%s", s->folder, file);
+    return is_irreplaceable(s, path);
+}
+
 bool plugin_settings_read(struct plugin_settings *out)
 {
     struct stat st;
@@ -103,12 +117,14 @@ bool plugin_settings_read(struct plugin_settings *out)
     if ((st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH)))
         return refuse(out, "other users can write to %s, which decides what is trusted",
                       out->folder);
-    if (!read_file(out))
+    if (!is_irreplaceable(out, out->folder) || !has_irreplaceable(out, "luks.env") ||
+        !read_file(out))
         return false;
     out->anchor = variable("PLEIAD_LUKS_ANCHOR", "anchor.json");
     out->insecure_anchor = variable("PLEIAD_LUKS_INSECURE_ANCHOR", NULL);
     out->key = variable("PLEIAD_LUKS_KEY", NULL);
     out->identity = variable("PLEIAD_LUKS_IDENTITY", NULL);
-    return number(out, "PLEIAD_LUKS_DEADLINE", 600000, &out->deadline_ms) &&
+    return has_irreplaceable(out, out->anchor) && is_irreplaceable(out, out->insecure_anchor) &&
+           number(out, "PLEIAD_LUKS_DEADLINE", 600000, &out->deadline_ms) &&
            number(out, "PLEIAD_LUKS_VENDORS", 8, &out->vendors);
 }

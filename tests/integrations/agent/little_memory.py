@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A pod's commands work where little memory can be locked, and say what is not locked. A vault refuses to start."""
+"""A pod's commands work where little memory can be locked, unless there is unencrypted swap. A vault refuses."""
 import base64
 import json
 import os
@@ -22,14 +22,10 @@ def serves(agent, name):
             and agent.put('encrypt/' + name, plaintext='aGk=')[0] == 200)
 
 
-def pod(team, kib, what):
+def pod(team, kib):
     done = run(*limited(kib), PLEIAD, 'join', '--no-passphrase', '--json', '--dir', f'pod{kib}', 'invitation.json')
     ok(f'{kib} KiB: a pod joins', done.returncode == 0 and json.loads(done.stdout), done)
     agent = team.agent('agent1', command=(*limited(kib), AGENT))
-    for who, warnings in (('the command', [line for line in done.stderr.splitlines() if 'warning' in line]),
-                          ('the agent', [event['text'] for event in agent.events('memory-not-locked')])):
-        ok(f'{kib} KiB: {who} ' + (f'says once that {what} are not locked' if what else 'does not warn'),
-           [f'only {kib} KiB' in text and what in text for text in warnings] == [True] * bool(what), warnings)
     ok(f'{kib} KiB: the agent serves a key and a large secret', serves(agent, f'before{kib}'), read(agent.log))
     agent.process.send_signal(signal.SIGHUP)
     ok(f'{kib} KiB: also after a reload', until(lambda: agent.events('reloaded')) and serves(agent, f'after{kib}'))
@@ -37,11 +33,24 @@ def pod(team, kib, what):
        agent.stop() and all(json.loads(line) for line in read(agent.log).splitlines()), read(agent.log))
 
 
+def with_swap():
+    if run('unshare', '-m', 'true').returncode:
+        return ok('unencrypted swap # SKIP nothing can be mounted here', True)
+    swaps = write('swaps', 'Filename Type\n/dev/unencrypted partition\n')
+    machine = 'unshare', '-m', 'sh', '-ec', 'mount --bind $0 /proc/swaps; mount -t tmpfs none /sys/fs; exec "$@"', swaps
+    done = run(*machine, *limited(0), PLEIAD, 'identity', 'new', '--out', 'swapped.pem')
+    ok('with unencrypted swap, a command that cannot lock memory makes no key',
+       'MEMLOCK' in done.stderr and not os.path.exists('swapped.pem'), done)
+    done = run(*machine, *limited(8192), PLEIAD, 'identity', 'new', '--out', 'locked.pem')
+    ok('and one that can does', done.returncode == 0, done)
+
+
 def test():
     team = Reference()
     write('invitation.json', team.does('ann', 'team', 'invite'))
-    for kib, what in (8192, None), (64, 'buffers for large shares'), (0, 'private keys'):
-        pod(team, kib, what)
+    for kib in 8192, 64, 0:
+        pod(team, kib)
+    with_swap()
     done = run(*limited(64), PLEIAD, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', 'vault', '--',
                os.environ['VAULTD'], '--dir', 'vault', '--listen', '127.0.0.1:0', '--operator', '11' * 32)
     ok('a vault refuses to start', done.returncode and 'MEMLOCK' in done.stderr, done)

@@ -27,6 +27,7 @@ configure() {
 }
 
 pleiad constellation init > /dev/null 2>&1
+systemctl set-environment PLEIAD_RAM_DISK=yes # This machine has no disk.
 ok "the machine is enrolled" enrol
 ok "one command starts the vault" run 0 pleiad-service enable vault --operator "$(pleiad vault operator)"
 ok "it waits for a configuration" eventually shows pleiad-vaultd StatusText 'Waiting for its first configuration'

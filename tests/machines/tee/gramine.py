@@ -51,6 +51,8 @@ def launcher():
     os.chmod(path("bin/gramine-sgx"), 0o755)
     host = Machine(PATH=path("bin") + ":" + os.environ["PATH"], PLEIAD_VAULTD_OPTIONS="--workers 1")
     with tempfile.TemporaryDirectory(dir="/dev/shm", prefix="pleiad-test.") as folder:
+        refused("the launcher creates no vault on a RAM disk",
+                host.but(PLEIAD_RAM_DISK="").run(script, "app", folder), "is in memory")
         first = host.spawn(path("launcher.log"), script, "app", folder, "--erase", "ID")
         until(lambda: first.poll() is not None or "started" in read("launcher.log"))
         said = read("launcher.log")

@@ -101,9 +101,14 @@ def test():
     in_memory = desk.run("stat", "-f", "-c", "%T", path()).stdout.strip() in ("tmpfs", "ramfs")
     ok("a directory on a disk gets no warning", bool(vault.event("ram-disk")) == in_memory)
     with tempfile.TemporaryDirectory(dir="/dev/shm", prefix="pleiad-test.") as folder:
-        vault = Vault(snp, folder).start(*OPERATOR)
-        ok("a directory on a RAM disk gets one", vault.ready() and vault.event("ram-disk"), read(vault.log))
-        stop(vault.process)
+        careful = snp.but(PLEIAD_RAM_DISK="")
+        vault = Vault(careful, folder).start(*OPERATOR)
+        ok("a new vault on a RAM disk is refused, and stores nothing", not vault.ready() and vault.event("ram-disk")
+           and not os.path.exists(folder + "/root.sealed"), read(vault.log))
+        created = starts_as(vault, snp, *OPERATOR)
+        ok("unless that is accepted", created, read(vault.log))
+        ok("an existing one starts with a warning", starts_as(vault, careful) == created and vault.event("ram-disk"),
+           read(vault.log))
 
 
 play(test, stop_all)

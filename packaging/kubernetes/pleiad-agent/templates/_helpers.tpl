@@ -7,6 +7,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "pleiad.container" -}}
 image: {{ required "set image to the image that packaging/kubernetes/build-oci built" .Values.image | quote }}
 resources: {{ toJson .Values.resources }}
+# Some storage drivers make a volume writable by everyone, but only this pod mounts it.
+env:
+  - {name: PLEIAD_TRUSTED_DIR, value: /var/lib/pleiad-agent}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
