@@ -13,6 +13,7 @@
  *                             vault that may hold a further one
  */
 #include "client/custody/custody.h"
+#include "client/records/kinds/forms.h"
 #include "client/shares/rebuild.h"
 #include "client/split.h"
 #include "client/plan/shared.h"
@@ -22,14 +23,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MAGIC "pleiad-replicate-1 "
 enum {
     ID_DIGITS = 2 * PL_ID_BYTES,
     MOVE_BYTES = 2 * ID_DIGITS + 2,
-    CREATING_AT = sizeof(MAGIC) - 1,
-    REPLICAS_AT = CREATING_AT + 2,
-    TARGET_AT = REPLICAS_AT + 3,
-    REPLICATE_BYTES = TARGET_AT + ID_DIGITS + 1,
     JOURNAL_BYTES = 256,
 };
 
@@ -221,29 +217,6 @@ pl_err pl_custody_remove_files(struct pl_custody *c, bool gone)
 
 /* ---- Transfers ------------------------------------------------------------------------------- */
 
-static pl_err parse_move(struct pl_api_wanted *m, struct pl_span text)
-{
-    PL_REQUIRE(text.n == MOVE_BYTES, JOURNAL_FORM);
-    PL_TRY(pl_unhex(m->leaving, PL_ID_BYTES, pl_span(text.p, ID_DIGITS)));
-    m->moves = m->has_leaving = m->has_incoming = true;
-    return pl_unhex(m->incoming, PL_ID_BYTES, pl_span_sub(text, ID_DIGITS + 1, ID_DIGITS));
-}
-
-static pl_err parse_replication(struct pl_api_wanted *m, struct pl_span text)
-{
-    char replicas[3] = "";
-    if (text.n == 0) /* it was only a lock */
-        return PL_OK;
-    PL_REQUIRE(text.n == REPLICATE_BYTES && memcmp(text.p, MAGIC, CREATING_AT) == 0, JOURNAL_FORM);
-    memcpy(replicas, text.p + REPLICAS_AT, 2);
-    m->creating = text.p[CREATING_AT] == '1';
-    m->copies = strtoul(replicas, NULL, 10);
-    PL_REQUIRE(m->copies <= PL_HSM_REPLICAS_MAX, JOURNAL_FORM);
-    PL_TRY(pl_unhex(m->incoming, PL_ID_BYTES, pl_span_sub(text, TARGET_AT, ID_DIGITS)));
-    m->has_incoming = !pl_span_zero(PL_ARR(m->incoming));
-    return PL_OK;
-}
-
 static pl_err read_journal(bool *out_exists, struct pl_api_wanted *m, const struct pl_custody *c,
                            enum pl_store_kind kind,
                            pl_err (*parse)(struct pl_api_wanted *, struct pl_span))
@@ -260,8 +233,8 @@ static pl_err read_journal(bool *out_exists, struct pl_api_wanted *m, const stru
 
 pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c)
 {
-    PL_TRY(read_journal(&c->marked, m, c, PL_STORE_HAND_OVER, parse_move));
-    return read_journal(&c->old_journal, m, c, PL_STORE_REPLICATE, parse_replication);
+    PL_TRY(read_journal(&c->marked, m, c, PL_STORE_HAND_OVER, pl_hand_over_journal_parse));
+    return read_journal(&c->old_journal, m, c, PL_STORE_REPLICATE, pl_replicate_journal_parse);
 }
 
 pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m)

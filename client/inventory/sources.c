@@ -8,6 +8,7 @@
 #include "client/inventory/requests.h"
 #include "client/place.h"
 #include "client/records/register/abridged.h"
+#include "client/records/register/mark.h"
 #include "client/records/register/pins.h"
 #include "client/records/sync/bundle.h"
 #include "client/records/sync/sync.h"
@@ -602,6 +603,7 @@ static pl_err list_records(struct pl_sources *s)
     s->listing.newer = on_newer;
     s->listing.arg = s;
     const pl_err e = list(s, &s->listing);
+    PL_TRY(pl_marks_check_instance(&s->reader->reg, s->listing.error, s->listing.vaults));
     s->listing.vaults = e == PL_OK ? s->listing.vaults : 0;
     if (s->only_keys)
         return s->failure ? s->failure : PL_OK;

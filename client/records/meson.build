@@ -1,7 +1,7 @@
 # A team's records, and the wanted state of keys.
 client_sources += files('guarded/batch.c', 'guarded/edit.c', 'guarded/guarded.c', 'guarded/poll.c',
   'guarded/upkeep.c', 'guarded/value.c', 'kinds/application.c', 'kinds/application_trust.c', 'kinds/deleted.c',
-  'kinds/departures.c', 'kinds/derived.c', 'kinds/followed.c', 'kinds/followers.c',
+  'kinds/departures.c', 'kinds/derived.c', 'kinds/followed.c', 'kinds/followers.c', 'kinds/forms.c',
   'kinds/hosts.c', 'kinds/kv_entry.c', 'kinds/kv_label.c',
   'kinds/kv_needs.c', 'kinds/losses.c', 'kinds/naming.c',
   'kinds/owners.c', 'kinds/proposals.c', 'kinds/request_head.c', 'kinds/retirement.c',

@@ -1,4 +1,5 @@
 /* One round about a guarded record: asking the vaults, and judging their answers as they arrive. */
+#include "client/records/register/mark.h"
 #include "client/hsm/round.h"
 #include "client/records/guarded/internal.h"
 
@@ -165,7 +166,8 @@ static pl_err take_value(struct pl_poll *v, size_t i)
     struct pl_value *value = &v->reply[i].value;
     bool authentic = true;
     if (!m->slots.n || !m->slots.v->serial) {
-        PL_TRY(m->mark.n ? pl_value_open(value, v->p->reg, i, m->mark.v) : PL_OK);
+        if (m->mark.n)
+            PL_TRY(pl_mark_result(pl_value_open(value, v->p->reg, i, m->mark.v)));
         PL_REQUIRE(!*value->name, RECORD_ALTERED);
         value->removed = true;
         value->payload = (struct pl_span){0};

@@ -1,4 +1,5 @@
 #include "client/records/kinds/deleted.h"
+#include "client/records/kinds/forms.h"
 #include "client/records/register/pins.h"
 #include "client/records/kinds/tracked.h"
 #include "client/records/kinds/wanted.h"
@@ -79,6 +80,9 @@ static pl_err add_file(struct memo *m, const char *folder, enum pl_store_kind ki
     if (!pl_file_there(path))
         return PL_OK;
     PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_LIMIT_RECORD_BYTES), "%s", path));
+    if (!pl_file_is_well_formed(kind, pl_wr_span(&text)))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "%s cannot be parsed; run `pleiad status`, which replaces it", path);
     return pl_bundle_put(&m->files, m->reg.crypto, pl_store_row(kind)->suffix, pl_wr_span(&text));
 }
 

@@ -1,4 +1,5 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
+#include "client/records/register/mark.h"
 #include "client/hsm/round.h"
 #include "client/records/sync/bundle.h"
 #include "client/records/register/given_up.h"
@@ -263,7 +264,7 @@ static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, siz
                         const struct pl_api_record_slot *slot)
 {
     struct pl_value mark PL_CLEANUP(pl_value_free) = {0};
-    PL_TRY(pl_value_open(&mark, reg, vault, slot));
+    PL_TRY(pl_mark_result(pl_value_open(&mark, reg, vault, slot)));
     PL_REQUIRE(!*mark.name, RECORD_ALTERED);
     const int order = pl_ballot_compare(mark.ballot, l->mark.ballot);
     if (order >= 0)
@@ -363,6 +364,7 @@ static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct p
 static pl_err listing_failure(const struct pl_listing *l, const struct pl_register *reg)
 {
     const enum pl_code code = l->failure ? pl_err_code(l->failure) : PL_E_RECORD_FEW;
+    PL_TRY(pl_marks_check_instance(reg, l->error, l->vaults));
     if (code == PL_E_DENIED || code == PL_E_RECORD_ROSTER || code == PL_E_RECORD_ALTERED)
         return pl_hsm_explain(l->failure, "%s", l->detail);
     char count[32];

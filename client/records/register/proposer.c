@@ -1,7 +1,7 @@
 /* What the proposers of plain and guarded records share: choosing a round, and saying why too few
  * vaults have answered. */
 #include "base/message.h"
-#include "client/records/register/register.h"
+#include "client/records/register/mark.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -62,6 +62,28 @@ uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_c
 
 /* ---- Too few answers ------------------------------------------------------------------------- */
 
+/* The error has a single site, by which it is told from any other RECORD_ALTERED. */
+static pl_err unreadable_mark(void) { return PL_FAIL(RECORD_ALTERED); }
+
+pl_err pl_mark_result(pl_err opened)
+{
+    return pl_err_code(opened) == PL_E_RECORD_ALTERED ? unreadable_mark() : opened;
+}
+
+pl_err pl_marks_check_instance(const struct pl_register *reg,
+                               const pl_err error[static PL_VAULTS_MAX], uint64_t answered)
+{
+    size_t unreadable = 0;
+    for (size_t i = 0; i < reg->n; i++)
+        unreadable += error[i] == unreadable_mark();
+    if (answered || unreadable < (reg->n > 1 ? 2U : 1U))
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(RECORD_ALTERED),
+        "the instance id in this folder's team.json opens no vault's records, so that "
+        "file is probably damaged; run `pleiad join` with a new invitation from another member");
+}
+
 pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static PL_VAULTS_MAX],
                        const char *count)
 {
@@ -90,6 +112,7 @@ pl_err pl_register_too_few(const struct pl_register *reg, const pl_err error[sta
                            uint64_t answered, const char *needed)
 {
     char count[PL_DETAIL_SIZE];
+    PL_TRY(pl_marks_check_instance(reg, error, answered));
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_class c = pl_err_class(error[i]);
         const struct pl_short_id id = pl_short_id_of(reg->vault_id[i]);

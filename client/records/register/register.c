@@ -1,5 +1,6 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
+#include "client/records/register/mark.h"
 #include "client/records/kinds/application.h"
 #include "client/records/register/pins.h"
 #include "client/vault_list/team.h"
@@ -130,7 +131,8 @@ static pl_err take_values(struct votes *v, const struct pl_register *reg, const 
     PL_TRY(pl_pin_read(&v->pin[i], reg, i, own));
     if (!shown || v->x.op == PL_REGISTER_ACCEPT)
         return PL_OK;
-    PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
+    const pl_err opened = pl_value_open(&v->value[i], reg, i, shown);
+    PL_TRY(shown == own ? opened : pl_mark_result(opened));
     PL_REQUIRE(strcmp(v->value[i].name, shown == own ? name : "") == 0, RECORD_ALTERED);
     v->by_admin |= (uint64_t)shown->admin << i;
     return PL_OK;

@@ -4,6 +4,7 @@
  *
  * keys/.records/NAME has a magic line, 32 team, 16 the value's id, u8 committed, and the same with
  * the SHA-256 of each file for its contents. */
+#include "client/records/kinds/forms.h"
 #include "client/records/sync/internal.h"
 #include "client/store/kv_names.h"
 #include "client/store/stored.h"
@@ -303,6 +304,12 @@ pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r)
             if (pl_store_is_former(pl_store_kind_of(lists[list]->file[i].suffix)))
                 PL_TRY(read_file(out, r, lists[list]->file[i].suffix));
     return PL_OK;
+}
+
+bool pl_file_is_damaged(const struct pl_sync *r, const struct pl_bundled *file)
+{
+    return !pl_bundle_has(&r->cached.bundle, file) &&
+           !pl_file_is_well_formed(pl_store_kind_of(file->suffix), pl_wr_span(&file->bytes));
 }
 
 static pl_err write_file(const struct pl_sync *r, const struct pl_bundled *file)

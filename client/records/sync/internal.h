@@ -71,6 +71,8 @@ PL_CHECKED pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b);
 /* The same after a push. A power cut may undo it, as if the program had died before this step. */
 PL_CHECKED pl_err pl_cached_write_pushed(struct pl_sync *r, const struct pl_bundle *b);
 PL_CHECKED pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r);
+/* Whether the folder's file has changed since it was last in the record, and cannot be parsed. */
+bool pl_file_is_damaged(const struct pl_sync *r, const struct pl_bundled *file);
 /* Replaces the files `local` by `next`. Contents that no record has had, and a descriptor that is
  * removed or with `other_key` replaced, stay as NAME.SUFFIX.kept-DIGEST. */
 PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,

@@ -240,6 +240,42 @@ static pl_err restore_transit(struct pl_sync *r, struct sides *s)
     return pl_bundle_put(&s->local, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes));
 }
 
+/* Sets the folder's file aside, and puts `intact` in its place unless that is NULL. */
+static pl_err replace_file(struct pl_sync *r, struct sides *s, struct pl_bundled *own,
+                           const struct pl_bundled *intact)
+{
+    struct sides one PL_CLEANUP(sides_free) = {};
+    struct pl_crypto *c = r->reg.crypto;
+    PL_TRY(pl_bundle_put(&one.local, c, own->suffix, pl_wr_span(&own->bytes)));
+    if (intact)
+        PL_TRY(pl_bundle_put(&one.next, c, intact->suffix, pl_wr_span(&intact->bytes)));
+    PL_TRY(pl_files_replace(r, &one.local, &one.next, false));
+    pl_bundle_remove(&s->local, own);
+    return intact ? pl_bundle_put(&s->local, c, intact->suffix, pl_wr_span(&intact->bytes)) : PL_OK;
+}
+
+/* A file that cannot be parsed is no change to pass on, so the record's takes its place. A damaged
+ * descriptor is only set aside, and the record's is then checked as if the folder had none. */
+static pl_err replace_damaged(struct pl_sync *r, struct sides *s)
+{
+    struct pl_bundled *key = pl_bundle_file(&s->local, PL_STORE_KEY);
+    if (!pl_bundle_has_key(&s->next) || is_older(r, s))
+        return PL_OK;
+    if (key && key_in(&s->next).n && pl_file_is_damaged(r, key))
+        PL_TRY(replace_file(r, s, key, NULL));
+    for (size_t i = s->local.n; i-- > 0;) {
+        struct pl_bundled *own = &s->local.file[i];
+        if (pl_store_kind_of(own->suffix) == PL_STORE_KEY || pl_bundle_has(&s->next, own) ||
+            !pl_file_is_damaged(r, own))
+            continue;
+        if (key_in(&s->local).n &&
+            !pl_kin_continues(pl_kinship_of(key_in(&s->local), key_in(&s->next))))
+            return PL_OK; /* the record's files are another key's */
+        PL_TRY(replace_file(r, s, own, pl_bundle_find(&s->next, own->suffix)));
+    }
+    return PL_OK;
+}
+
 static struct pl_span older_versions(const struct pl_bundled *transit)
 {
     return transit ? pl_json_member(pl_wr_span(&transit->bytes), "older") : (struct pl_span){0};
@@ -328,6 +364,7 @@ static pl_err follow_newest(struct pl_sync *r, struct sides *s)
     if (!v->vouched && !pl_register_is_maker(&r->reg.by, v->maker))
         PL_TRY(pl_bundle_distrust(&s->next, r->reg.crypto, &s->local));
     r->lease = s->next.lease;
+    PL_TRY(replace_damaged(r, s));
     PL_TRY(restore_transit(r, s));
     PL_TRY(keep_older_versions(r, s));
     return follow(r, s);

@@ -358,11 +358,28 @@ static pl_err check_transit(struct pl_sync *r, struct pl_span payload)
                           r->cell.name);
 }
 
+/* A pull replaces such a file, unless the record has nothing that could take its place. */
+static pl_err check_undamaged(const struct pl_sync *r, const struct pl_bundle *b)
+{
+    char path[PL_HSM_PATH_SIZE];
+    for (const struct pl_bundled *f = b->file; f < b->file + b->n; f++) {
+        if (!pl_file_is_damaged(r, f))
+            continue;
+        PL_TRY(pl_sync_path(path, r, f->suffix));
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "%s cannot be parsed, so the team has not been sent it; correct that "
+                              "file, or move it away",
+                              path);
+    }
+    return PL_OK;
+}
+
 static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
 {
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     const int64_t now_s = time(NULL);
     struct pl_value next = {0};
+    PL_TRY(check_undamaged(r, b));
     b->version = next_version(r);
     b->lease = (struct pl_lease){0};
     if (leased) {

@@ -318,7 +318,7 @@ def frozen_elsewhere():
     team.lose(list(vaults()))
     for name in 'requester', 'signer', 'deleted':  # Ann's writes make these records look newer than the changes.
         for text in 'one', 'two', 'three', 'four':
-            write(f'{team.folder("ann")}/keys/{name}.labels', json.dumps({'note': text}))
+            write(f'{team.folder("ann")}/keys/{name}.labels', json.dumps({'labels': [text]}))
             team.status('ann')
     for who in 'requester', 'signer':
         team.join(who)

@@ -120,7 +120,7 @@ def stale(team):
         shutil.copytree(who + '.keys', team.folder(who) + '/keys', copy_function=shutil.copy)
     lose_all(team)
     for note in range(4):  # This record gets a higher version than the backup's.
-        write(team.folder('ann') + '/keys/relabelled.labels', json.dumps({'note': str(note)}))
+        write(team.folder('ann') + '/keys/relabelled.labels', json.dumps({'labels': [str(note)]}))
         team.status()
     shown = finish(team)
     for key in 'thawed', 'widened', 'relabelled', 'reused':

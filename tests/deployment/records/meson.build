@@ -13,6 +13,8 @@ test('records_guarded',
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
 test('records', simulated, args: files('desks.py'), env: custody_env + {'BY_NAME': by_name.full_path()},
   suite: ['e2e', 'plain'], depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
+test('records_damage', simulated, args: files('damage.py'), env: reference_env, suite: ['e2e', 'plain'],
+  depends: reference_programs, protocol: 'tap', timeout: 600)
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
 foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys']
