@@ -145,10 +145,9 @@ PL_CHECKED pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl
 PL_CHECKED pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set);
 PL_CHECKED pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set);
 
-/* Verifies the file of secrets.c, if the backup has one. A full restore ignores that file. */
-PL_CHECKED pl_err pl_secrets_check(const struct pl_backup_set *set);
-
 enum pl_sealed_file { PL_SEALED_INDEX, PL_SEALED_LEDGER, PL_SEALED_SECRETS };
+/* Checks one of those files for damage, if the backup has it. */
+PL_CHECKED pl_err pl_sealed_check(enum pl_sealed_file kind, const struct pl_backup_set *set);
 /* Decrypts one of those files. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_sealed_read(struct pl_wr *out, struct pl_index_head *out_head,
                                  enum pl_sealed_file kind, const struct pl_backup_set *set,
@@ -198,6 +197,10 @@ PL_CHECKED pl_err pl_secrets_read(struct pl_wr *out, const char *backup, const s
 
 PL_CHECKED pl_err pl_backup_append(const char *path, struct pl_span bytes, bool line);
 PL_CHECKED pl_err pl_backup_remove(const char *path); /* a file or a tree, if it exists */
+/* The first appends the SHA-256 of a file's contents. The second checks that and takes it off, or
+ * returns BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_backup_append_digest(struct pl_wr *file, struct pl_crypto *c);
+PL_CHECKED pl_err pl_backup_remove_digest(struct pl_wr *file, struct pl_crypto *c);
 /* Writes a whole file durably, by way of the path `temporary`. */
 PL_CHECKED pl_err pl_backup_replace(const char *path, const char *temporary, struct pl_span bytes);
 /* The path for a new backup, which the following functions take as `backup`. */

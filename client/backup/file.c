@@ -1,6 +1,6 @@
 /* Reading and verifying a backup's files. */
 #include "client/approvals/roster_request.h"
-#include "client/backup/backup.h"
+#include "client/backup/replaced.h"
 #include "platform/input/input.h"
 #include "private/progress.h"
 
@@ -311,14 +311,22 @@ pl_err pl_backup_report(const struct pl_backup_order *order, const struct pl_bac
     return event->error ? event->error : PL_OK;
 }
 
+/* The files that are not the vaults'. A full restore needs none of them. */
+static pl_err check_own_files(struct pl_index_head *out_head, const struct pl_backup_set *set)
+{
+    PL_TRY(pl_index_check(out_head, set));
+    PL_TRY(pl_sealed_check(PL_SEALED_SECRETS, set));
+    PL_TRY(pl_sealed_check(PL_SEALED_LEDGER, set));
+    PL_TRY(pl_vanished_check(set));
+    return pl_replaced_check(set->path);
+}
+
 static pl_err verify_index(const struct pl_backup_order *order, const struct pl_backup_set *set)
 {
     struct pl_backup_event event = {.path = set->path, .team = set->m.team};
     struct pl_index_head head;
     pl_hsm_enter();
-    pl_err e = pl_index_check(&head, set);
-    if (e == PL_OK)
-        e = pl_secrets_check(set);
+    const pl_err e = check_own_files(&head, set);
     pl_backup_fail(&event, e == PL_OK && head.incomplete ? PL_FAIL(BACKUP_INCOMPLETE) : e);
     return event.error ? pl_backup_report(order, &event) : PL_OK;
 }
@@ -364,5 +372,11 @@ pl_err pl_backup_verify(const struct pl_backup_order *given)
         faulty += e != PL_OK;
     }
     pl_hsm_enter();
+    const pl_err replaced = list.entry ? pl_replaced_check(order.folder) : PL_OK;
+    if (first == PL_OK)
+        return replaced;
+    struct pl_backup_event event = {.path = order.folder};
+    if (pl_backup_fail(&event, replaced) != PL_OK)
+        (void)pl_backup_report(&order, &event);
     return pl_hsm_explain(first, "%zu of %zu backups cannot be restored whole", faulty, list.n);
 }

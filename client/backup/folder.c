@@ -47,6 +47,24 @@ pl_err pl_backup_append(const char *path, struct pl_span bytes, bool line)
     return pl_hsm_explain(e, "%s", path);
 }
 
+pl_err pl_backup_append_digest(struct pl_wr *file, struct pl_crypto *c)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_sha256_one(c, digest, pl_wr_span(file)));
+    pl_wr_bytes(file, PL_ARR(digest));
+    return pl_wr_end(file);
+}
+
+pl_err pl_backup_remove_digest(struct pl_wr *file, struct pl_crypto *c)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_REQUIRE(file->n >= sizeof(digest), BACKUP_DAMAGED);
+    file->n -= sizeof(digest);
+    PL_TRY(pl_sha256_one(c, digest, pl_wr_span(file)));
+    PL_REQUIRE(memcmp(digest, file->p + file->n, sizeof(digest)) == 0, BACKUP_DAMAGED);
+    return PL_OK;
+}
+
 static int sync_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
 {
     (void)st, (void)kind, (void)at;

@@ -209,14 +209,13 @@ pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set
     return out->vaults ? explain(read_file(&file, out, PL_SEALED_INDEX, set), set) : PL_OK;
 }
 
-pl_err pl_secrets_check(const struct pl_backup_set *set)
+pl_err pl_sealed_check(enum pl_sealed_file kind, const struct pl_backup_set *set)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_index_head head;
-    if (!pl_hsm_has_file(set->path, PL_SECRETS_FILE))
+    if (!pl_hsm_has_file(set->path, files[kind].name))
         return PL_OK;
-    return pl_hsm_explain(read_file(&file, &head, PL_SEALED_SECRETS, set), "%s" PL_SECRETS_FILE,
-                          set->path);
+    return pl_hsm_explain(read_file(&file, &head, kind, set), "%s%s", set->path, files[kind].name);
 }
 
 static const char *read_name(struct pl_rd *r)

@@ -5,6 +5,8 @@
  * with the suffix .unsent until it has been uploaded. An upload copies only a backup's own folder,
  * so the unsent files are first copied into a subfolder `replaced` of that backup.
  *
+ * A damaged file gets the suffix .damaged once its values have been fetched again.
+ *
  * A function that changes the folder needs the lock of the backups' folder. */
 #ifndef PL_CLIENT_BACKUP_REPLACED_H
 #define PL_CLIENT_BACKUP_REPLACED_H
@@ -40,6 +42,16 @@ typedef pl_err pl_replaced_visit(void *arg, const char *file, const struct pl_va
 PL_CHECKED pl_err pl_replaced_each(const char *folder, const struct pl_register *reg,
                                    pl_replaced_visit *visit, void *arg);
 
+/* Checks the files as far as that needs no key. The errors are the same. */
+PL_CHECKED pl_err pl_replaced_check(const char *folder);
+/* The date of the oldest damaged file, or INT64_MAX. */
+PL_CHECKED pl_err pl_replaced_find_damage(int64_t *out_date_s, const char *folder,
+                                          const struct pl_register *reg);
+/* pl_replaced_each() without the damaged files and those of other teams. */
+PL_CHECKED pl_err pl_replaced_each_intact(const char *folder, const struct pl_register *reg,
+                                          pl_replaced_visit *visit, void *arg);
+PL_CHECKED pl_err pl_replaced_set_damaged_aside(const char *folder, const struct pl_register *reg);
+
 /* Digests what it takes to decrypt one value of an entry, or with a NULL slot one part. A writer
  * can therefore not pass another value off as one that a record still has. */
 PL_CHECKED pl_err pl_replaced_digest(uint8_t out[static 32], struct pl_crypto *c,
@@ -53,10 +65,13 @@ PL_CHECKED pl_err pl_backup_mark_needed(const char *backup, int64_t since_s);
 /* ---- vanished.c ------------------------------------------------------------------------------ */
 
 /* Stores the values that a draft with an index lacks, and that the folder's previous backup or the
- * vaults' logs since then have. `date_s` is the draft's. After DISK_FULL for the limit of
+ * vaults' logs since then have. It also fetches again what a damaged file had.
+ * `date_s` is the draft's. After DISK_FULL for the limit of
  * `replaced`, the oldest of them are stored, the backups that have others stay, and the next backup
  * goes on in the logs. After another error, the next backup tries again. */
 PL_CHECKED pl_err pl_vanished_collect(const struct pl_backup_draft *d, const char *folder,
                                       int64_t date_s);
+/* BACKUP_DAMAGED if the backup has a file log-positions that is not whole. */
+PL_CHECKED pl_err pl_vanished_check(const struct pl_backup_set *set);
 
 #endif

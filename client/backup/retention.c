@@ -85,7 +85,7 @@ static const struct kept *verified(struct pruning *p, size_t at)
     k->is_damaged = pl_backup_list_path(path, &p->folder.list, at) != PL_OK ||
                     pl_backup_open(&set, path) != PL_OK;
     const size_t vaults = k->is_damaged ? 0 : set.roster->m.vaults.n;
-    k->is_damaged = k->is_damaged || pl_secrets_check(&set) != PL_OK;
+    k->is_damaged = k->is_damaged || pl_sealed_check(PL_SEALED_SECRETS, &set) != PL_OK;
     for (size_t i = 0; i < vaults; i++) {
         const uint8_t *id = set.roster->m.vaults.v[i].vault_id;
         struct pl_backup_event event;

@@ -4,7 +4,10 @@
  * A backup whose comparison is stored gets the file log-positions. It says where the next one
  * continues to read:
  *
- *     "pleiad-log-positions-1\n", and for some vaults: 32 the vault's id, u64 an index in its log
+ *     "pleiad-log-positions-2\n", for some vaults {32 the vault's id, u64 an index in its log},
+ *     32 the SHA-256 of all that
+ *
+ * A file that begins with "pleiad-log-positions-1\n" has no digest.
  */
 #include "client/backup/replaced.h"
 #include "client/hsm/round.h"
@@ -13,12 +16,16 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define POSITIONS_FILE  "/log-positions"
-#define POSITIONS_MAGIC "pleiad-log-positions-1\n"
+#define POSITIONS_MAGIC "pleiad-log-positions-2\n"
+#define OLDER_MAGIC "pleiad-log-positions-1\n"
 enum {
     POSITIONS_BYTES = 4096,
+    POSITION_BYTES = PL_ID_BYTES + sizeof(uint64_t),
     REQUEST_BYTES = 128,
+    NAMED_LATER_S = 3600,       /* a file of `replaced` gets a later date if its own is taken */
     READING_MS = 5 * 60 * 1000, /* the rest of a long log is left to the next backup */
 };
 
@@ -38,12 +45,13 @@ struct log_reader {
 struct collection {
     const struct pl_backup_draft *d;
     struct pl_kv_entry *entry; /* it parses one record at a time */
-    /* A value's digest -> struct vanished *, which is NULL if the new backup has that value. */
+    /* A value's digest -> struct vanished *, which is NULL if the new backup or a file has it. */
     struct pl_map seen;
     struct vanished *first, **last; /* in the order in which they were found */
     size_t room;
     bool is_full;
-    bool has_skipped; /* a value of the present backup or page, for lack of room */
+    int64_t damaged_s; /* the date of the oldest damaged file in `replaced`; INT64_MAX: none */
+    bool has_skipped;  /* a value of the present backup or page, for lack of room */
 
     struct log_reader log[PL_VAULTS_MAX];
     struct pl_round_request each[PL_VAULTS_MAX];
@@ -69,7 +77,7 @@ static void collection_free(struct collection **collection)
 
 /* ---- Comparing ------------------------------------------------------------------------------- */
 
-enum origin { NEW_BACKUP, EARLIER_BACKUP, LOG };
+enum origin { NEW_BACKUP, STORED, EARLIER_BACKUP, LOG };
 
 /* Makes *v a copy of the part, or of the entry with only this slot, unless that does not fit. */
 static pl_err copy_value(struct vanished *v, struct collection *c, const struct pl_value *record,
@@ -127,7 +135,7 @@ static pl_err take_value(struct collection *c, const struct pl_value *record,
         return PL_OK;
     PL_TRY(pl_map_reserve(&c->seen, digest, 0));
     known = (struct vanished **)pl_map_put(&c->seen, digest);
-    if (origin == NEW_BACKUP)
+    if (origin == NEW_BACKUP || origin == STORED)
         return PL_OK;
     struct vanished *v = *known = *c->last = calloc(1, sizeof(*v));
     PL_REQUIRE(v, NO_MEMORY);
@@ -165,18 +173,41 @@ static pl_err take_secrets(struct collection *c, struct pl_span secrets, enum or
 
 /* ---- Earlier backups ------------------------------------------------------------------------- */
 
+/* Reads a backup's file, and leaves out its digest. */
+static pl_err read_positions_file(struct pl_wr *out, struct pl_crypto *c, const char *backup)
+{
+    const size_t magic = strlen(POSITIONS_MAGIC);
+    char path[PL_HSM_PATH_SIZE];
+    *out = pl_wr_heap(POSITIONS_BYTES);
+    PL_TRY(pl_hsm_join(path, backup, POSITIONS_FILE));
+    PL_TRY(pl_file_read(out, path, POSITIONS_BYTES));
+    PL_REQUIRE(out->n >= magic, BACKUP_DAMAGED);
+    if (memcmp(out->p, OLDER_MAGIC, magic) != 0) {
+        PL_REQUIRE(memcmp(out->p, POSITIONS_MAGIC, magic) == 0, BACKUP_DAMAGED);
+        PL_TRY(pl_backup_remove_digest(out, c));
+    }
+    PL_REQUIRE(out->n >= magic && (out->n - magic) % POSITION_BYTES == 0, BACKUP_DAMAGED);
+    return PL_OK;
+}
+
+pl_err pl_vanished_check(const struct pl_backup_set *set)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {};
+    if (!pl_hsm_has_file(set->path, POSITIONS_FILE))
+        return PL_OK;
+    return pl_hsm_explain(read_positions_file(&file, set->crypto, set->path), "%s" POSITIONS_FILE,
+                          set->path);
+}
+
 static bool read_positions(struct collection *c, const char *backup)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(POSITIONS_BYTES);
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {};
     const struct pl_roster *roster = c->d->roster;
-    char path[PL_HSM_PATH_SIZE];
-    if (pl_hsm_join(path, backup, POSITIONS_FILE) != PL_OK ||
-        pl_file_read(&file, path, POSITIONS_BYTES) != PL_OK)
+    if (read_positions_file(&file, c->d->crypto, backup) != PL_OK)
         return false;
     struct pl_rd r = pl_rd(pl_wr_span(&file));
-    if (!pl_span_is(pl_rd_bytes(&r, strlen(POSITIONS_MAGIC)), POSITIONS_MAGIC))
-        return false;
-    while (pl_rd_left(&r) >= PL_ID_BYTES + sizeof(uint64_t)) {
+    (void)pl_rd_bytes(&r, strlen(POSITIONS_MAGIC));
+    while (pl_rd_left(&r)) {
         const uint8_t *id = pl_rd_bytes(&r, PL_ID_BYTES).p;
         const uint64_t position = pl_rd_be64(&r);
         for (size_t i = 0; i < roster->m.vaults.n && position <= PL_U53_MAX; i++)
@@ -197,13 +228,39 @@ static pl_err write_positions(const struct collection *c)
         pl_wr_bytes(&file, PL_ARR(c->d->roster->m.vaults.v[i].vault_id));
         pl_wr_be64(&file, c->log[i].position);
     }
-    PL_TRY(pl_wr_end(&file));
+    PL_TRY(pl_backup_append_digest(&file, c->d->crypto));
     PL_TRY(pl_hsm_join(path, c->d->path, POSITIONS_FILE));
     return pl_backup_append(path, pl_wr_span(&file), false);
 }
 
-/* Goes back to the newest readable backup that has positions. The values of all backups before it
- * are in that one, or have been stored. A backup stays if its values find no room. */
+static bool precedes_damage(const struct collection *c, const char *backup)
+{
+    struct tm tm = {};
+    return c->damaged_s == INT64_MAX ||
+           (strptime(strrchr(backup, '/') + 1, PL_BACKUP_NAME_FORMAT, &tm) &&
+            timegm(&tm) < c->damaged_s - NAMED_LATER_S);
+}
+
+static pl_err take_stored(void *collection, const char *, const struct pl_value *record)
+{
+    return take_record(collection, record, STORED);
+}
+
+/* The values of a damaged file are searched for again, from a backup before that file or else from
+ * the start of each log. Those that the other files have are then found too, and are left out. */
+static pl_err prepare_for_damage(struct collection *c, const char *folder)
+{
+    PL_TRY(pl_replaced_find_damage(&c->damaged_s, folder, &c->entry->reg));
+    if (c->damaged_s == INT64_MAX)
+        return PL_OK;
+    for (size_t i = 0; i < c->d->roster->m.vaults.n; i++)
+        c->log[i].has_position = true;
+    return pl_replaced_each_intact(folder, &c->entry->reg, take_stored, c);
+}
+
+/* Goes back to the newest readable backup that has positions, and precedes any damaged file. The
+ * values of all backups before it are in that one, or have been stored. A backup stays if its
+ * values find no room. */
 static pl_err take_backups(struct collection *c, const char *folder, int64_t date_s)
 {
     struct pl_backup_folder f PL_CLEANUP(pl_backup_folder_free) = {0};
@@ -218,7 +275,7 @@ static pl_err take_backups(struct collection *c, const char *folder, int64_t dat
         PL_TRY(take_secrets(c, pl_wr_span(&secrets), EARLIER_BACKUP));
         if (c->has_skipped)
             PL_TRY(pl_backup_mark_needed(path, date_s));
-        if (read_positions(c, path))
+        if (precedes_damage(c, path) && read_positions(c, path))
             break;
     }
     return PL_OK;
@@ -384,8 +441,11 @@ pl_err pl_vanished_collect(const struct pl_backup_draft *d, const char *folder, 
                               "the KV secrets exceed 1 GiB, so overwritten values are not kept");
     PL_TRY(pl_kv_entry_new(&c->entry, d->hsm, NULL, ""));
     PL_TRY(take_secrets(c, pl_wr_span(&d->index.secrets), NEW_BACKUP));
+    PL_TRY(prepare_for_damage(c, folder));
     PL_TRY(take_backups(c, folder, date_s));
     PL_TRY(take_logs(c));
     PL_TRY(store(c, folder, date_s));
+    if (c->damaged_s != INT64_MAX)
+        PL_TRY(pl_replaced_set_damaged_aside(folder, &c->entry->reg));
     return explain_gaps(c, folder);
 }

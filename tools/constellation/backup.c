@@ -1,6 +1,7 @@
 /* pleiad constellation backup. */
 #include "tools/constellation/backup.h"
 #include "private/inventory.h"
+#include "private/replaced.h"
 #include "private/restoring.h"
 #include "private/team_state.h"
 #include "tools/constellation/constellation.h"
@@ -277,11 +278,14 @@ static int verify(struct tool *t)
     int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
     if (is_member && e == PL_OK)
         code = update_folder(t, &h, out.team, code);
-    /* The index needs the folder's instance id, but not the member's key. */
+    /* Decrypting needs the folder's instance id, but not the member's key. */
     const struct pl_app_config keyless = {.no_tee = true};
     if (is_member && pl_team_require_instance(h.dir) == PL_OK &&
         pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = h.dir, .app = &keyless)) == PL_OK) {
         code = show_index(t, hsm, order.folder, code);
+        const pl_err replaced = code == TOOL_DONE ? pl_replaced_verify(hsm, order.folder) : PL_OK;
+        if (replaced != PL_OK)
+            code = tool_use_fail(t, order.folder, replaced);
         pl_hsm_close(hsm);
     }
     if (code == TOOL_DONE && !t->json)

@@ -1,5 +1,6 @@
 /* When the maintainer takes a backup, and what it does with it. */
 #include "platform/platform.h"
+#include "private/replaced.h"
 #include "tools/cli/maintained.h"
 #include "tools/maintain/maintain.h"
 #include "tools/proc.h"
@@ -9,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 /* At the highest rate, so many backups take over two hours. The alert has the same number. */
 enum { SCARCE_BACKUPS = 100 };
@@ -136,6 +138,12 @@ static void on_vault(void *arg, const struct pl_backup_event *event)
                      id, pl_error_message(event->error, event->detail));
 }
 
+static void on_damage(void *arg, const struct pl_backup_event *event)
+{
+    if (event->error && pl_err_code(event->error) == PL_E_BACKUP_DAMAGED)
+        on_vault(arg, event);
+}
+
 static void on_needed(void *arg, const char *path, const char *name, size_t count, int64_t until_s)
 {
     const struct attempt *a = arg;
@@ -204,18 +212,22 @@ bool maintain_back_up(struct maintainer *m)
     return e == PL_OK && mark_as_own(m);
 }
 
-/* A backup that is too damaged to be recognised is not among the good ones. Any other later one is
- * from an attempt whose failure has been reported. */
-static pl_err verify_later(char out_path[static PATH_MAX], const struct maintainer *m)
+/* Verifies the backups before or after the newest good one. One that is too damaged to be
+ * recognised is not among the good ones. Any other fault is that of an attempt which has been
+ * reported. */
+static pl_err verify_others(char out_path[static PATH_MAX], struct maintainer *m, bool earlier)
 {
+    struct attempt a = {.m = m};
     DIR *folder = opendir(m->folder);
     const char *slash = strrchr(m->good.path, '/'), *good = slash ? slash + 1 : "";
     pl_err e = PL_OK;
     for (struct dirent *one; folder && e == PL_OK && (one = readdir(folder));) {
-        if (*one->d_name != '2' || strcmp(one->d_name, good) <= 0)
+        const int order = strcmp(one->d_name, good);
+        if (*one->d_name != '2' || order == 0 || (order < 0) != earlier)
             continue;
         (void)snprintf(out_path, PATH_MAX, "%s/%s", m->folder, one->d_name);
-        e = pl_backup_verify(&(struct pl_backup_order){.folder = out_path});
+        e = pl_backup_verify(
+            &(struct pl_backup_order){.folder = out_path, .report = on_damage, .arg = &a});
         e = pl_err_code(e) == PL_E_BACKUP_DAMAGED ? e : PL_OK;
     }
     if (folder)
@@ -223,17 +235,28 @@ static pl_err verify_later(char out_path[static PATH_MAX], const struct maintain
     return e;
 }
 
-/* A disk can damage a backup after its rehearsal. */
-bool maintain_verify(struct maintainer *m)
+/* Verifies what a new backup would replace. *out_what names the fault. */
+static pl_err verify_newest(char out_what[static PATH_MAX], struct maintainer *m)
 {
     struct attempt a = {.m = m};
-    char path[PATH_MAX];
-    pl_err e = verify_later(path, m);
-    if (e == PL_OK && m->good.date_s) {
-        (void)snprintf(path, sizeof(path), "%s", m->good.path);
-        e = pl_backup_verify(
-            &(struct pl_backup_order){.folder = path, .report = on_vault, .arg = &a});
-    }
-    m->backup.wanted |= e != PL_OK;
-    return maintain_outcome(m, STEP_VERIFY, e, e == PL_OK ? NULL : path);
+    PL_TRY(verify_others(out_what, m, false));
+    (void)snprintf(out_what, PATH_MAX, "%s", m->good.path);
+    if (m->good.date_s)
+        PL_TRY(pl_backup_verify(
+            &(struct pl_backup_order){.folder = out_what, .report = on_vault, .arg = &a}));
+    const pl_err e = pl_replaced_verify(m->use.hsm, m->folder);
+    (void)snprintf(out_what, PATH_MAX, "%s", pl_hsm_detail());
+    return e;
+}
+
+/* A disk can damage a backup after its rehearsal. Earlier backups have the keys and KV values that
+ * were deleted since. They are many, so they are verified only once a day, and after a failure. */
+bool maintain_verify(struct maintainer *m)
+{
+    char what[PATH_MAX];
+    pl_err e = verify_newest(what, m);
+    m->backup.wanted |= e != PL_OK && pl_err_code(e) != PL_E_ROSTER_TEAM;
+    if (e == PL_OK && (m->verify.failures || m->verify.done_s / DAY_S != time(NULL) / DAY_S))
+        e = verify_others(what, m, true);
+    return maintain_outcome(m, STEP_VERIFY, e, e == PL_OK ? NULL : what);
 }

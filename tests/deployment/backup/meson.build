@@ -43,6 +43,8 @@ foreach story : ['ways', 'reused_paths', 'outages', 'limits', 'erasing']
   test('backup_replaced_' + story, simulated, args: [files('replaced_values.py'), story], env: reference_env,
     suite: ['e2e'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
+test('backup_verifying', simulated, args: files('verifying.py'), env: reference_env, suite: ['e2e', 'plain'],
+  depends: reference_programs, protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
 foreach part : ['vanished', 'full_disk', 'off_site']

@@ -255,7 +255,8 @@ def outages():
 
 
 def filler(days_ago, size):
-    path = time.strftime('backups/replaced/%Y%m%dT%H%M%SZ', time.gmtime(time.time() - days_ago * 86400))
+    """A file that was set aside takes room, and is never read."""
+    path = time.strftime('backups/replaced/%Y%m%dT%H%M%SZ.damaged', time.gmtime(time.time() - days_ago * 86400))
     with open(path, 'wb') as file:
         file.truncate(size)
     return path
@@ -305,21 +306,11 @@ def limits():
     team.put('secret/flood', LARGE)
     team.does('agent1', 'kv', 'delete', '--all', 'secret/flood')
     ok('a backup by hand warns', 'has reached its limit' in team.back_up())
-    os.truncate(recent, 1000)
-    refused('a damaged file is named', team.restore('secret/oldest'), recent, 'DAMAGED')
     os.remove(recent)
     works('there is room again', team.maintain())
     team.check_status('so the status is well')
     team.check_returns('the oldest value has stayed', 'secret/oldest')
     team.check_returns('and the newest has waited in the logs', 'secret/newest')
-
-    file = Path(min(glob.glob('backups/replaced/*')))
-    whole = file.read_bytes()
-    for what, at, code in ('ciphertext', -1, 'BACKUP_DAMAGED'), ('team', 20, 'ROSTER_TEAM'):
-        altered = bytearray(whole)
-        altered[at] ^= 1
-        file.write_bytes(altered)
-        refused(f'a file with another {what} is refused', team.restore('secret/flood'), str(file), code)
 
 
 def erasing():

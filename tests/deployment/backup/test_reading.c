@@ -25,6 +25,7 @@ TEST(each_fault_of_a_backup_is_found)
         {{.spoilt = "/backup.json"}, PL_E_BACKUP_DAMAGED, PL_E_BACKUP_DAMAGED},
         {{.spoilt = "/index"}, PL_E_BACKUP_DAMAGED, PL_E_BACKUP_DAMAGED},
         {{.spoilt = "/secrets"}, PL_E_BACKUP_DAMAGED, PL_E_OK},
+        {{.spoilt = "/ledger"}, PL_E_BACKUP_DAMAGED, PL_E_OK},
         {{.pages = "1"}, PL_E_BACKUP_PARTIAL, PL_E_BACKUP_PARTIAL},
         {{.pages = "2"}, PL_E_BACKUP_PARTIAL, PL_E_BACKUP_PARTIAL},
         {{.pages = "112"}, PL_E_BACKUP_MIXED, PL_E_BACKUP_MIXED},

@@ -10,6 +10,7 @@
 #include "private/requests.h"
 #include "private/team.h"
 #include "private/webhook.h"
+#include "private/replaced.h"
 #include "tools/approve/attend.h"
 #include "tools/audit/archived.h"
 #include "tools/cli/maintained.h"
@@ -169,6 +170,7 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define pl_backup_newest(out, folder)      (*(out) = world.good, PL_OK)
 #define pl_backup_take                     take_backup
 #define pl_backup_verify                   verify_backup
+#define pl_replaced_verify(...)            PL_OK
 #define pl_inventory_take(...)             perform(STEP_INVENTORY)
 #define pl_inventory_summary(h)            summary()
 #define pl_inventory_remember_owners(...)  PL_OK
