@@ -81,7 +81,8 @@ class Run:
 
     def enrol(self) -> None:
         profile = self.pleiad('sim', 'measure', *self.build)
-        template = self.pleiad('policy', 'new', 'encryption', '--data-owner', '--app', 'notes=' + profile)
+        template = self.pleiad('policy', 'new', 'encryption', '--data-owner', '--unlockable',
+                               '--app', 'notes=' + profile)
         self.pleiad('team', 'add', '--policy', template, 'notes', *self.quorum)
         roster = self.ask('team', 'show')['roster']
         with self.step('enrolment'):

@@ -13,7 +13,7 @@ opens() { run vm "$1" luks open --key data disk.img; }
 step "The operator runs four sealed vaults, and admits the customer bank"
 quietly pleiad dev up --sealed --no-maintainer
 run pleiad team invite --customer --out invitation.json
-run pleiad join invitation.json --out bank.json --recovery recovery.pem --dir bank
+run pleiad join invitation.json --out bank.json --recovery recovery.pem --no-passphrase --dir bank
 asks pleiad team add bank.json
 approves .pleiad/ben
 
@@ -46,10 +46,9 @@ expect 0 'all is well' pleiad status --dir bank
 opens v2
 
 step "The operator announces a vault build. The bank accepts it, and a second customer is away"
-quietly pleiad join invitation.json --out clinic.json --recovery clinic.pem --dir clinic
+quietly pleiad join invitation.json --out clinic.json --recovery clinic.pem --no-passphrase --dir clinic
 quietly pleiad team add clinic.json "${ben[@]}"
-quietly pleiad policy new secret --out secret.json --dir clinic
-quietly pleiad key split --name records --policy secret.json --dir clinic <<< 'a key of the clinic'
+quietly pleiad key split --name records --dir clinic <<< 'a key of the clinic'
 quietly pleiad repair --all
 { cat "$build/daemons/vaultd/pleiad-vaultd-sim" && echo; } > next-vaultd && chmod +x next-vaultd
 pleiad sim measure --as vault -- ./next-vaultd > next.profile
@@ -75,6 +74,6 @@ step "The clinic returns, and its recovery key brings its secret back"
 quietly pleiad team invite --customer --out new-invitation.json
 run pleiad join new-invitation.json --dir clinic
 run pleiad vault-list accept --build next.profile --dir clinic
-run pleiad key reshare --key records --recovery clinic.pem --policy secret.json --dir clinic
+run pleiad key reshare --key records --recovery clinic.pem --dir clinic
 expect 0 'a key of the clinic' pleiad key recover --key records --dir clinic
 printf '\nThe operator ran every vault, and could never read these secrets.\n'

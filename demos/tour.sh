@@ -66,7 +66,7 @@ say "Each vault signs its own entry, and the client knows which vaults to expect
 step "The key's owner writes a policy, and allows an application to create a key under it"
 pleiad identity anchor --out "$anchor"
 # The platform, which builds and runs the app, may propose new builds of it.
-pleiad identity new --json --dir "$work/platform" > "$work/platform.json"
+pleiad identity new --no-passphrase --json --dir "$work/platform" > "$work/platform.json"
 platform_key=$(sed 's/.*"owner_spki_sha256":"\([0-9a-f]*\)".*/\1/' "$work/platform.json")
 sed -e "s/\"apps\": {/\"platforms\": { \"ci\": { \"kind\": \"key\", \"spki_sha256\": \"$platform_key\" } }, &/" \
     -e 's/"owner_quorum"/"staging": { "by": ["platforms\/ci"] }, &/' "$source_dir/examples/disk.json" > "$work/policy.json"
@@ -203,7 +203,7 @@ say "The application has cleaned up after the interruption, and the new disk ope
 step "Sign a release with a key that needs both the attested CI job and a manager's approval"
 mkdir "$work/release" && cd "$work/release"
 tar -czf app.tar.gz -C "$source_dir" README.md LICENSE
-new_manager() { pleiad identity new --json --dir "$1" | sed 's/.*"owner_spki_sha256":"\([0-9a-f]*\)".*/\1/'; }
+new_manager() { pleiad identity new --no-passphrase --json --dir "$1" | sed 's/.*"owner_spki_sha256":"\([0-9a-f]*\)".*/\1/'; }
 sed -e "s/1\{64\}/$(new_manager ann)/" -e "s/\(12\)\{32\}/$(new_manager ben)/" \
     "$source_dir/examples/release-enclave.json" > policy.json
 pleiad sim measure --as ci --measured "$anchor" -- pleiad > ci.profile

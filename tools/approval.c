@@ -10,6 +10,8 @@
 #include "private/rights.h"
 #include "private/team.h"
 #include "tools/agent/command.h"
+#include "tools/cli/input.h"
+#include "tools/cli/passphrase.h"
 #include "tools/team/restore.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
@@ -49,7 +51,7 @@ static pl_err requester_of(const char *name, uint8_t out[static 32])
 {
     struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
     if (pl_signing_key_names_file(name) && !tool_exists(name))
-        PL_TRY(tool_key_new(name));
+        PL_TRY(tool_key_file_new(name, tool_encrypts_new_key(false), false));
     PL_TRY(pl_signing_key_open(&key, name));
     memcpy(out, pl_signing_key_sha256(key), 32);
     return PL_OK;

@@ -1,6 +1,7 @@
 #include "tools/config.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "tools/cli/passphrase.h"
 #include "tools/roots.h"
 #include "policy/config.h"
 #include "tools/team/team.h"
@@ -432,7 +433,7 @@ static pl_err check(const struct making *m, struct pl_span text)
 static pl_err operator_path(char *out, const struct tool_home *h, bool make)
 {
     tool_path(out, h, "operator.pem");
-    return make && !tool_exists(out) ? tool_key_new(out) : PL_OK;
+    return make && !tool_exists(out) ? tool_further_key_new(out, h->dir) : PL_OK;
 }
 
 static pl_err digest_operator(struct pl_crypto *c, uint8_t out[static 32],

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "private/customers.h"
 #include "private/key.h"
+#include "tools/cli/passphrase.h"
 #include "tools/client.h"
 #include "tools/cli/input.h"
 #include "tools/constellation/vault_list.h"
@@ -75,7 +76,7 @@ static int new_(struct tool *t)
                                  "it has no owner's key; give --out for a person's or job's key");
     pl_err e = tool_home(&h, t, true);
     if (e == PL_OK)
-        e = make_owner(&h, encrypt);
+        e = make_owner(&h, encrypt || tool_encrypts_new_key(plain));
     if (e == PL_OK)
         e = tell_owner(t, &h);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_home_name(t), e);
@@ -167,7 +168,7 @@ static const struct tool_opt new_opts[] = {
      .help = "instead, write a person's or job's key to FILE, and its public key to FILE.pub"},
     {.name = "encrypt",
      .arg = TOOL_FLAG,
-     .help = "encrypt the key with a passphrase (default: with --out on a terminal)"},
+     .help = "encrypt the key with a passphrase (default: on a terminal)"},
     TOOL_NO_PASSPHRASE_OPT,
     {0},
 };

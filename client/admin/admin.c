@@ -1,5 +1,6 @@
 /* The handle of private/admin.h: opening it, its requests to the vaults, and the key's state. */
 #include "client/admin/overtaken.h"
+#include "client/admin/last_known.h"
 #include "client/admin/revocation.h"
 #include "client/base/whole_item.h"
 #include "client/custody/custody.h"
@@ -456,7 +457,8 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                                          .reload = reload_descriptor,
                                          .arg = &c,
                                          .report = &admin->report};
-    return pl_warning_publish(&warning, pl_custody_change_state(&warning, hsm, &order));
+    const pl_err e = pl_custody_change_state(&warning, hsm, &order);
+    return pl_warning_publish(&warning, pl_admin_save_state(admin, change, e));
 }
 
 bool pl_admin_has_asked_one(const struct pl_admin *admin)

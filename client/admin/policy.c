@@ -4,6 +4,7 @@
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/admin/last_known.h"
 #include "client/admin/revocation.h"
 #include "client/base/whole_item.h"
 #include "client/custody/item.h"
@@ -444,6 +445,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     PL_TRY(pl_admin_enter(admin));
     pl_mean_whole_item(may_restrict(admin) && pl_is_whole_item(admin->path, &admin->key));
     pl_err e = apply_leased(admin, &o);
+    e = pl_admin_save_policy(admin, e);
     pl_mean_whole_item(false);
     admin->apply = NULL;
     PL_TRY(reach_other_copies(&warning, admin, e));

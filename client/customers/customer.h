@@ -74,7 +74,10 @@ PL_CHECKED pl_err pl_customer_check_grant(struct pl_app *app, const struct pl_an
 /* ---- recovery.c ------------------------------------------------------------------------------ */
 
 /* The public half of the recovery key in this file. */
-PL_CHECKED pl_err pl_recovery_key_public(uint8_t out[static 32], const char *path, bool may_create);
+PL_CHECKED pl_err pl_recovery_key_public(uint8_t out[static 32], const char *path);
+/* Writes a new one, which is encrypted unless the passphrase is empty. */
+PL_CHECKED pl_err pl_recovery_key_create(uint8_t out_public[static 32], const char *path,
+                                         struct pl_span passphrase);
 /* Appends the secret of this descriptor, encrypted to the anchor's recovery key. */
 PL_CHECKED pl_err pl_recovery_copy_seal(struct pl_wr *out, struct pl_crypto *c,
                                         const struct pl_anchor *a,

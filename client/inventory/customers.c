@@ -261,6 +261,9 @@ void pl_customers_update_folder(struct pl_health *h)
         if (pl_entry_awaits_record(h->entry[i]) &&
             pl_customer_item_record(h->hsm, h->entry[i]) == PL_OK)
             h->entry[i]->senders = 0;
+    for (size_t i = 0; i < h->entries; i++)
+        if (pl_customer_save_last_known(h, h->entry[i]) != PL_OK)
+            pl_health_warn(h, h->entry[i], "its policy and state cannot be saved in this folder");
 }
 
 /* ---- The builds that they accept ------------------------------------------------------------- */

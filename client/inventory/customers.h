@@ -38,4 +38,7 @@ void pl_customer_must_act(struct pl_problem *p);
 /* Advises on what concerns no single share. */
 void pl_health_customers(struct pl_health *h);
 
+/* last_known.c: updates the folder's last policy and state of a customer's own secret. */
+PL_CHECKED pl_err pl_customer_save_last_known(struct pl_health *h, const struct pl_health_entry *e);
+
 #endif

@@ -55,13 +55,16 @@ bool pl_anchor_is_customers(const struct pl_anchor *anchor); /* NULL is allowed 
  * the cause. */
 pl_err pl_luks_check_passphrases(const struct pl_anchor *anchor);
 
+struct pl_customer_order {
+    const char *name;     /* that the reply asks for; NULL: no reply is made */
+    const char *recovery; /* the recovery key's file, which is written unless it exists; or NULL */
+    struct pl_bytes passphrase; /* of the new keys; empty: they are not encrypted */
+};
 /* Makes the folder a customer's, with a new key that accepts the invitation's vault builds. It
  * first verifies those builds and the vaults. A folder that has joined this team already keeps its
- * key, and its anchor gets the invitation's addresses. `recovery` is the file of the recovery key,
- * which is written unless it exists; NULL: none. *out is the reply, which asks for `name`; NULL if
- * that is NULL. */
-pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
-                        const char *recovery, struct pl_hsm_result **out);
+ * key, and its anchor gets the invitation's addresses. *out is the reply, or NULL. */
+pl_err pl_customer_join(const char *folder, struct pl_bytes invitation,
+                        const struct pl_customer_order *order, struct pl_hsm_result **out);
 
 /* What all policies of the folder have, as a JSON object with the members `customer` and
  * `vault_profiles`. */
@@ -103,13 +106,21 @@ pl_err pl_customer_open_copy(struct pl_secret *out, bool *out_confirmed, const c
                              struct pl_bytes descriptor, const char *key_file);
 
 struct pl_revival {
-    struct pl_bytes descriptor, policy;
+    struct pl_bytes descriptor;
+    struct pl_bytes policy; /* empty: the secret's last one */
+    bool accepts_policy;    /* even if it is not known to be the last one */
     const char *key_file;
     const char *out; /* the file of the new descriptor, which is replaced */
     unsigned k, n;   /* 0: as before */
 };
-/* Splits a dormant secret again from its recovery copy. ANCHOR_OWNER unless its descriptor is
- * confirmed, and STATE unless it is dormant. */
-pl_err pl_customer_revive(struct pl_hsm *hsm, const struct pl_revival *r, struct pl_report *report);
+struct pl_revived {
+    bool is_frozen;
+    char difference[320]; /* between an accepted policy and the last one; empty: none */
+};
+/* Splits a dormant secret again from its recovery copy, in the last state that the folder knows, or
+ * else frozen. ANCHOR_OWNER unless its descriptor is confirmed. STATE unless it is dormant, or if
+ * it was deleted. CALL_ARGUMENT, with the difference, for a policy that is not accepted. */
+pl_err pl_customer_revive(struct pl_revived *out, struct pl_hsm *hsm, const struct pl_revival *r,
+                          struct pl_report *report);
 
 #endif

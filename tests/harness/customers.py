@@ -65,7 +65,8 @@ class Customer:
 
     def join(self, *options):
         invitation = write('invitation.json', self.operator.does('ann', 'team', 'invite', '--customer'))
-        self.does('join', '--out', self.reply, invitation, *options)
+        declines = () if '--recovery' in options else ('--recovery=none',)
+        self.does('join', '--out', self.reply, invitation, *options, *declines)
         write(self.anchor, self.does('identity', 'anchor'))
         return self
 

@@ -20,7 +20,7 @@ class CustomersSecret(Thing):
         super().__init__(*args)
         self.admitter, self.user = self.user, self.team.new_name('customer')
         self.has_recovery_key = '--recovery' in self.options
-        self.recovery = ('--recovery', self.user + '-recovery.pem') * self.has_recovery_key
+        self.recovery = ('--recovery', self.user + '-recovery.pem') if self.has_recovery_key else ('--recovery=none',)
         self.accepted, self.hosts = set(), set()  # vault builds, and the hosts that have a share
         self.addresses = set()  # those of the customer's invitation
 
@@ -84,8 +84,7 @@ class CustomersSecret(Thing):
         self.accepted |= self.team.listed_builds()
 
     def revive(self):
-        policy = write(self.team.new_name('policy'), self.team.does(self.user, 'policy', 'new', 'secret'))
-        self.team.does(self.user, 'key', 'reshare', '--key', self.name, *self.recovery, '--policy', policy)
+        self.team.does(self.user, 'key', 'reshare', '--key', self.name, *self.recovery)
         self.note_split()
 
     def attempt(self, who, key=None):

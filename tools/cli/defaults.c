@@ -2,9 +2,9 @@
 #include "private/approval.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/name.h"
+#include "tools/cli/passphrase.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,19 +14,6 @@
 static bool is_given(const struct tool *t, const char *name)
 {
     return tool_takes(t, name) && tool_text(t, name);
-}
-
-/* Looks at the PEM label and the first header. */
-static bool is_encrypted(const char *path)
-{
-    char head[sizeof("-----BEGIN EC PRIVATE KEY-----\r\nProc-Type: 4,ENCRYPTED")] = "";
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0)
-        return false;
-    const bool found = read(fd, head, sizeof(head) - 1) > 0 && strstr(head, "ENCRYPTED");
-    pl_wipe(head, sizeof(head));
-    close(fd);
-    return found;
 }
 
 /* Whether the folder has an owner's or a member's key, and any passphrase that it needs can be
@@ -42,7 +29,7 @@ static bool has_owner_key(const struct tool *t)
         return false;
     if (isatty(STDERR_FILENO) || getenv("PLEIAD_PASSPHRASE_FILE"))
         return true;
-    return !is_encrypted(path);
+    return !tool_key_file_is_encrypted(path);
 }
 
 static bool folder_has(char out[static PL_HSM_PATH_SIZE], const struct tool *t, const char *file)

@@ -5,6 +5,7 @@
 #include "private/team.h"
 #include "tools/cli/each_run.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/passphrase.h"
 #include "tools/console/send.h"
 
 #include <errno.h>
@@ -52,7 +53,7 @@ pl_err tool_change_request(struct pl_approval **out, const struct tool_changing 
     uint8_t requester[32];
     const bool own = tool_text(t, "identity") || pl_team_is_folder(tool_home_name(t));
     if (!own && !tool_exists(tool_owner_requester(t)))
-        PL_TRY(tool_key_new(tool_owner_requester(t)));
+        PL_TRY(tool_further_key_new(tool_owner_requester(t), tool_home_name(t)));
     PL_TRY(own ? PL_OK : tool_key_digest(requester, tool_owner_requester(t)));
     return pl_admin_request(k->admin,
                             &(struct pl_request_spec){.op = op,

@@ -2,13 +2,20 @@
 #include "platform/platform.h"
 #include "private/import.h"
 #include "private/signer.h"
+#include "private/team.h"
 #include "tools/cli/input.h"
+#include "tools/cli/passphrase.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { PASSPHRASE_MAX = 1024 };
+
+/* All keys that one command creates get the same passphrase. */
+static struct pl_locked new_passphrase;
+static size_t new_passphrase_n;
 
 static const char *passphrase_file(void)
 {
@@ -71,28 +78,68 @@ void tool_keys_end(void)
 {
     pl_passphrase_source(give_without_prompt, NULL);
     pl_signing_keys_keep(false);
+    pl_locked_unmap(&new_passphrase);
+    new_passphrase_n = 0;
+}
+
+bool tool_key_file_is_encrypted(const char *path)
+{
+    char head[sizeof("-----BEGIN EC PRIVATE KEY-----\r\nProc-Type: 4,ENCRYPTED")] = "";
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return false;
+    const bool found = read(fd, head, sizeof(head) - 1) > 0 && strstr(head, "ENCRYPTED");
+    pl_wipe(head, sizeof(head));
+    close(fd);
+    return found;
+}
+
+bool tool_encrypts_new_key(bool no_passphrase)
+{
+    return !no_passphrase && (passphrase_file() || (isatty(STDIN_FILENO) && isatty(STDERR_FILENO)));
+}
+
+static pl_err obtain_new(const char *path)
+{
+    size_t n = 0;
+    if (!new_passphrase.base)
+        PL_TRY(pl_locked_map(&new_passphrase, 2 * (size_t)PASSPHRASE_MAX));
+    const pl_err e = obtain(new_passphrase.base, PASSPHRASE_MAX, &n, path, true);
+    if (pl_err_code(e) == PL_E_PROMPT || (e == PL_OK && n == 0))
+        return pl_input_blame(
+            PL_FAIL(IMPORT_PASSPHRASE), path, (struct pl_input_place){0},
+            "no key was created, because the new passphrase is empty or cannot be asked for");
+    PL_TRY(e);
+    new_passphrase_n = n;
+    return PL_OK;
+}
+
+pl_err tool_new_passphrase(struct pl_bytes *out, const char *path)
+{
+    if (!new_passphrase_n)
+        PL_TRY(obtain_new(path));
+    *out = (struct pl_bytes){new_passphrase.base, new_passphrase_n};
+    return PL_OK;
 }
 
 pl_err tool_key_file_new(const char *path, bool encrypted, bool public_file)
 {
-    struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
     struct pl_key_file_options options = {.no_public_file = !public_file};
     PL_REQUIRE(access(path, F_OK) != 0, FILE_EXISTS); /* before anyone types a passphrase */
-    if (encrypted) {
-        PL_TRY(pl_locked_map(&locked, 2 * (size_t)PASSPHRASE_MAX));
-        const pl_err e = obtain(locked.base, PASSPHRASE_MAX, &options.passphrase.n, path, true);
-        if (pl_err_code(e) == PL_E_PROMPT || (e == PL_OK && options.passphrase.n == 0))
-            return pl_input_blame(
-                PL_FAIL(IMPORT_PASSPHRASE), path, (struct pl_input_place){0},
-                "no key was created, because the new passphrase is empty or cannot be asked for");
-        PL_TRY(e);
-        options.passphrase.p = locked.base;
-    }
+    if (encrypted)
+        PL_TRY(tool_new_passphrase(&options.passphrase, path));
     return pl_signing_key_create(NULL, path, &options);
 }
 
 pl_err tool_person_key_new(const char *path, bool no_passphrase)
 {
-    const bool can_ask = passphrase_file() || (isatty(STDIN_FILENO) && isatty(STDERR_FILENO));
-    return tool_key_file_new(path, can_ask && !no_passphrase, true);
+    return tool_key_file_new(path, tool_encrypts_new_key(no_passphrase), true);
+}
+
+pl_err tool_further_key_new(const char *path, const char *folder)
+{
+    char own[PL_HSM_PATH_SIZE];
+    const bool has_own = pl_folder_key_name(own, folder) == PL_OK && access(own, F_OK) == 0;
+    return tool_key_file_new(
+        path, has_own ? tool_key_file_is_encrypted(own) : tool_encrypts_new_key(false), false);
 }

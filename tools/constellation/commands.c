@@ -1,5 +1,7 @@
 /* pleiad constellation: the verbs. */
 #include "platform/platform.h"
+#include "tools/cli/input.h"
+#include "tools/cli/passphrase.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/ssh.h"
@@ -24,15 +26,23 @@ static bool sets_defaults(const struct tool *t)
 
 /* ---- init ------------------------------------------------------------------------------------ */
 
+static pl_err create_owner(const struct tool *t, const struct tool_home *h)
+{
+    char path[PATH_MAX];
+    tool_path(path, h, "owner.pem");
+    if (!tool_exists(path))
+        PL_TRY(
+            tool_key_file_new(path, tool_encrypts_new_key(tool_flag(t, "no-passphrase")), false));
+    return tool_instance_ensure(h);
+}
+
 static pl_err create_folder(const struct tool *t, const struct tool_home *h, const char *name)
 {
     struct record *r = calloc(1, sizeof(*r));
     PL_REQUIRE(r, NO_MEMORY);
     snprintf(r->name, sizeof(r->name), "%s", name);
     r->pin_witnesses = tool_flag(t, "pin-witnesses");
-    pl_err e = tool_owner_ensure(h);
-    if (e == PL_OK)
-        e = tool_defaults_write(h, t);
+    pl_err e = tool_defaults_write(h, t);
     if (e == PL_OK)
         e = record_write(r, h, RECORD_FILE);
     free(r);
@@ -87,6 +97,10 @@ static int init(struct tool *t)
                           h.dir);
     if (exists)
         tool_note(t, "%s is already initialised, and stays as it is", h.dir);
+    /* This comes first, because the operator's key is encrypted if the owner's is. */
+    e = exists ? PL_OK : create_owner(t, &h);
+    if (e != PL_OK)
+        return tool_fail(t, h.dir, e);
     e = tool_operator(operator_id, &h, NULL, other);
     if (e != PL_OK)
         return tool_fail(t, other, e);
@@ -447,6 +461,7 @@ static int status(struct tool *t)
 
 static const struct tool_opt init_opts[] = {
     TOOL_HOME_OPT,
+    TOOL_NO_PASSPHRASE_OPT,
     {.name = "name",
      .arg = TOOL_TEXT,
      .meta = "NAME",

@@ -4,6 +4,7 @@
 #include "private/holds.h"
 #include "private/signer.h"
 #include "private/team.h"
+#include "tools/cli/passphrase.h"
 #include "tools/key/access.h"
 
 #include <stdlib.h>
@@ -36,7 +37,8 @@ int tool_access_begin(struct tool_each *e, struct tool *t, bool approved)
         return tool_usage(t, "give either --key or --all");
     if (approved && as_owner && !identity && !pl_team_is_folder(tool_home_name(t))) {
         identity = tool_owner_requester(t);
-        const pl_err failed = tool_exists(identity) ? PL_OK : tool_key_new(identity);
+        const pl_err failed =
+            tool_exists(identity) ? PL_OK : tool_further_key_new(identity, tool_home_name(t));
         if (failed != PL_OK)
             return tool_fail(t, identity, failed);
     }

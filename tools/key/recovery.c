@@ -63,21 +63,40 @@ static int choose_output(char out[static PATH_MAX], struct tool *t, const struct
     return tool_exists(out) ? tool_fail(t, out, PL_FAIL(FILE_EXISTS)) : -1;
 }
 
+/* `descriptor` is NULL for a secret that the folder has under its name. */
+static void print_revived(const struct tool *t, const struct pl_revived *r, const char *descriptor)
+{
+    if (*r->difference)
+        tool_note(t, "%s", r->difference);
+    if (descriptor)
+        tool_note(t,
+                  "%s is the new descriptor; put it where the old one is used, which for a disk is "
+                  "`pleiad luks set-descriptor --force DISK %s`",
+                  descriptor, descriptor);
+    if (t->json)
+        printf("{\"changed\":true,\"state\":\"%s\"}\n", r->is_frozen ? "frozen" : "active");
+    else
+        printf("the secret is split again under %s policy, and is %s\n",
+               *r->difference ? "the given" : "its last",
+               r->is_frozen ? "frozen until you run `pleiad key unfreeze`" : "active");
+}
+
 int tool_key_revive(struct tool *t)
 {
     static struct pl_report report;
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = {0}, policy PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct tool_found found = {.given = ""};
+    struct pl_revived revived;
     char out[PATH_MAX];
     if (!pl_customer_is_folder(tool_home_name(t)))
         return tool_usage(t, "--recovery needs a customer's folder; give that with --dir");
-    if (!tool_text(t, "recovery") || !tool_text(t, "policy"))
-        return tool_usage(t, "--recovery and --policy go together, since the vaults no longer have "
-                             "a dormant secret's policy; `pleiad policy new` writes one");
-    pl_err e = tool_read(&policy, tool_text(t, "policy"), TOOL_FILE_MAX);
+    if (!tool_text(t, "recovery"))
+        return tool_usage(t, "--policy goes with --recovery");
+    const char *given = tool_text(t, "policy");
+    pl_err e = given ? tool_read(&policy, given, TOOL_FILE_MAX) : PL_OK;
     if (e != PL_OK)
-        return tool_fail(t, tool_text(t, "policy"), e);
+        return tool_fail(t, given, e);
     int code = tool_connect(&hsm, t, PL_HSM_CONFIG(.as_owner = true), NULL);
     if (code < 0)
         code = read_descriptor(&descriptor, &found, t, &hsm);
@@ -87,20 +106,15 @@ int tool_key_revive(struct tool *t)
         return code;
     const struct pl_revival order = {.descriptor = {descriptor.p, descriptor.n},
                                      .policy = {policy.p, policy.n},
+                                     .accepts_policy = tool_flag(t, "force"),
                                      .key_file = tool_text(t, "recovery"),
                                      .out = out,
                                      .k = (unsigned)tool_number(t, "k", 0),
                                      .n = (unsigned)tool_number(t, "n", 0)};
-    e = pl_customer_revive(hsm, &order, &report);
+    e = pl_customer_revive(&revived, hsm, &order, &report);
     tool_report_failures(t, &report);
     if (e != PL_OK)
         return tool_use_fail(t, found.given, e);
-    if (found.form != TOOL_FORM_NAME)
-        tool_note(t,
-                  "%s is the new descriptor; put it where the old one is used, which for a disk is "
-                  "`pleiad luks set-descriptor --force DISK %s`",
-                  out, out);
-    (void)puts(t->json ? "{\"changed\":true}"
-                       : "the secret is split again, and is active even if you had frozen it");
+    print_revived(t, &revived, found.form == TOOL_FORM_NAME ? NULL : out);
     return TOOL_DONE;
 }

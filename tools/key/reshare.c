@@ -263,7 +263,8 @@ const struct tool_opt tool_key_reshare_opts[] = {
      .help = "threshold keys: the same as -k"},
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "threshold keys: go on although the absent members could still use the key"},
+     .help = "go on although a threshold key's absent members could still use it, or although "
+             "--policy is not the last one"},
     {.name = "recovery",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -271,7 +272,7 @@ const struct tool_opt tool_key_reshare_opts[] = {
     {.name = "policy",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "with --recovery: the policy of the new shares"},
+     .help = "with --recovery: the policy of the new shares (default: the secret's last one)"},
     TOOL_REQUEST_OPTS,
     TOOL_REQUESTS_OUT_OPT,
     TOOL_YES_OPT,

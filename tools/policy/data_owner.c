@@ -2,7 +2,6 @@
 #include "private/unlock.h"
 #include "tools/client.h"
 
-/* A vault that does not answer must not make the template weaker. */
 static pl_err has_sealed_vaults(bool *out, const struct pl_team *team, struct pl_span roster)
 {
     uint64_t replicas, listed = 0, sealed = 0, unknown = 0;
@@ -55,14 +54,29 @@ static void put_team(struct pl_wr *out, const char *before, const struct pl_team
     pl_wr_str(out, "\" }");
 }
 
+static int require_sealed_vaults(const struct tool *t, const struct pl_team *team,
+                                 struct pl_span roster)
+{
+    bool has_enough;
+    const pl_err e = has_sealed_vaults(&has_enough, team, roster);
+    if (e != PL_OK)
+        return tool_fail_with(t, "the new policy", e, "too few vaults say whether they are sealed");
+    if (has_enough)
+        return -1;
+    tool_fail_as(t, "the new policy", PL_FAIL(POLICY_WEAK),
+                 "too few of the team's vaults are sealed, so its administrators could read "
+                 "the users' keys; add sealed vaults, or accept that with --unlockable");
+    return TOOL_REFUSED;
+}
+
 int tool_put_owned_placement(const struct tool *t, struct pl_wr *out, const struct pl_team *team)
 {
     const struct pl_team_info *info = pl_team_about(team);
     const struct pl_span roster = pl_span(info->roster.p, info->roster.n);
-    bool sealed;
-    const pl_err e = has_sealed_vaults(&sealed, team, roster);
-    if (e != PL_OK)
-        return tool_fail_with(t, "the new policy", e, "too few vaults say whether they are sealed");
+    const bool sealed = !tool_flag(t, "unlockable");
+    const int code = sealed ? require_sealed_vaults(t, team, roster) : -1;
+    if (code >= 0)
+        return code;
     pl_wr_str(out, "  \"vault_profiles\": {");
     if (sealed)
         put_builds(out, roster);

@@ -344,7 +344,12 @@ static bool is_for_agents(const struct draft *d)
     return is_kv(d) || strcmp(d->purpose->word, "transit") == 0;
 }
 
-/* A rotation needs the approvals that a use needs. */
+static bool guards_uses(const struct draft *d)
+{
+    return d->approvals[0] && !tool_flag(d->t, "unattended");
+}
+
+/* A rotation is a change, so it needs the approvals. */
 static void put_rotation(struct draft *d)
 {
     put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"%s]", admins(d));
@@ -360,7 +365,7 @@ static void put_operations(struct draft *d)
     put(d, "  \"operations\": [\n    { \"id\": \"use\", \"allow\": [%s], \"to\": [%s",
         d->purpose->uses, has_users ? "" : "\"owner/*\"");
     put_users(d);
-    if (d->approvals[0] && !d->customer) /* a customer's machines boot unattended */
+    if (guards_uses(d))
         put(d, "],\n      \"when\": { %s } },\n", d->approvals);
     else
         put(d, "] },\n");
@@ -392,8 +397,8 @@ static void put_operations(struct draft *d)
             count(d, &auditors) || adds_auditors(d) ? ", \"auditors/*\"" : admins(d));
 }
 
-/* The owner may change everything, with the approvals that a use needs: otherwise the owner could
- * remove the approvers. Restricting the key needs no approval. */
+/* The owner may change everything, with the approvals: otherwise the owner could remove the
+ * approvers. Restricting the key needs no approval. */
 static void put_mutability(struct draft *d)
 {
     put(d, "  \"staging\": { \"by\": [\"owner/*\"%s",
@@ -621,6 +626,15 @@ static int read_options(struct draft *d)
     return -1;
 }
 
+static int check_risks(const struct draft *d)
+{
+    if (tool_flag(d->t, "unattended") && !d->approvals[0])
+        return tool_usage(d->t, "--unattended goes with --approver");
+    if (tool_flag(d->t, "unlockable") && !tool_flag(d->t, "data-owner"))
+        return tool_usage(d->t, "--unlockable goes with --data-owner");
+    return -1;
+}
+
 static int begin_for_customer(struct draft *d)
 {
     const char *kind = d->purpose->word;
@@ -651,6 +665,8 @@ int tool_policy_new_run(struct tool *t)
     int code = read_application(&d);
     if (code < 0)
         code = read_options(&d);
+    if (code < 0)
+        code = check_risks(&d);
     if (code < 0)
         code = read_folder(&d);
     if (code < 0)
@@ -700,6 +716,9 @@ const struct tool_opt tool_policy_new_opts[] = {
      .min = 1,
      .max = 16,
      .help = "approvals needed (default 2, or 1 with a single approver)"},
+    {.name = "unattended",
+     .arg = TOOL_FLAG,
+     .help = "let uses go without approval, so that the approvers approve only changes"},
     {.name = "auditor",
      .arg = TOOL_TEXT,
      .meta = "[NAME=]KEY",
@@ -708,6 +727,9 @@ const struct tool_opt tool_policy_new_opts[] = {
     {.name = "data-owner",
      .arg = TOOL_FLAG,
      .help = "write a template under which each user of the first --app owns a key"},
+    {.name = "unlockable",
+     .arg = TOOL_FLAG,
+     .help = "with --data-owner: use vaults that the team can open, and back the keys up"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,
     {0},

@@ -95,10 +95,6 @@ int tool_customer_tell_joined(struct tool *t, const struct tool_home *h,
     if (pl_customer_has_recovery_key(h->dir))
         tool_note(t, "the recovery key opens each of your secrets without any vault, so keep its "
                      "file offline");
-    else
-        tool_note(t, "warning: without a recovery key, your secrets are lost for good if the "
-                     "operator moves to a new vault build while you are away; to have one, join "
-                     "again with --recovery in an empty folder, before you send this reply");
     tool_note(t, "these vault builds could read their shares of your secrets, so compare each "
                  "measurement with that of a build that you trust, and check any min_tcb; then "
                  "send the reply to the operator, and keep a copy of this folder");

@@ -1,6 +1,7 @@
 /* pleiad join: a folder from an invitation, and the reply to it. */
 #include "private/archive.h"
 #include "private/cleanup.h"
+#include "tools/cli/passphrase.h"
 #include "tools/restore/restore.h"
 #include "tools/team/commands.h"
 #include "tools/team/customers.h"
@@ -160,26 +161,47 @@ static int follow(struct tool *t, struct pl_span text)
     return e == PL_OK ? restore_follow(t, t->args[0], state) : tool_use_fail(t, t->args[0], e);
 }
 
+static int check_customers_options(struct tool *t, bool is_new)
+{
+    if ((is_new && !tool_text(t, "out")) || tool_flag(t, "custodian") || tool_text(t, "role") ||
+        tool_text(t, "identity"))
+        return tool_usage(t, "a customer's invitation needs --out for the reply, and takes none of "
+                             "--custodian, --role and --identity");
+    if (is_new && !tool_text(t, "recovery"))
+        return tool_usage(t, "without a recovery key, your secrets are lost for good if the "
+                             "operator moves to a new vault build while you are away; give "
+                             "--recovery FILE to write one, or accept that with --recovery none");
+    return -1;
+}
+
+/* NULL if the customer has declined a recovery key. */
+static const char *recovery_file(const struct tool *t)
+{
+    const char *given = tool_text(t, "recovery");
+    return given && strcmp(given, "none") != 0 ? given : NULL;
+}
+
 static int join_as_customer(struct tool *t, struct pl_span invitation)
 {
     struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_reply *reply PL_CLEANUP(reply_cleanup) = NULL;
     const char *path = tool_text(t, "out");
     char name[NAME_SIZE];
+    struct pl_customer_order order = {.name = path ? name : NULL, .recovery = recovery_file(t)};
     struct tool_home h;
     struct pl_bytes text;
-    const bool needs_reply = !pl_customer_is_folder(tool_home_name(t));
-    if ((needs_reply && !path) || tool_flag(t, "custodian") || tool_text(t, "role") ||
-        tool_text(t, "identity"))
-        return tool_usage(t, "a customer's invitation needs --out for the reply, and takes none of "
-                             "--custodian, --role and --identity");
+    const bool is_new = !pl_customer_is_folder(tool_home_name(t));
+    int code = check_customers_options(t, is_new);
+    if (code >= 0)
+        return code;
     if (path)
         choose_name(name, t);
     pl_err e = tool_home(&h, t, true);
+    if (e == PL_OK && is_new && tool_encrypts_new_key(tool_flag(t, "no-passphrase")))
+        e = tool_new_passphrase(&order.passphrase, "owner.pem");
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, path ? name : NULL,
-                         tool_text(t, "recovery"), &result);
+    e = pl_customer_join(h.dir, (struct pl_bytes){invitation.p, invitation.n}, &order, &result);
     if (e != PL_OK)
         return tool_use_fail(t, t->args[0], e);
     if (!path) {
@@ -190,8 +212,8 @@ static int join_as_customer(struct tool *t, struct pl_span invitation)
     }
     text.p = pl_hsm_result_bytes(result, &text.n);
     e = pl_reply_open(&reply, text);
-    const int code = e == PL_OK ? tool_team_write(t, path, text.p, is_earlier_reply(path, reply))
-                                : tool_use_fail(t, path, e);
+    code = e == PL_OK ? tool_team_write(t, path, text.p, is_earlier_reply(path, reply))
+                      : tool_use_fail(t, path, e);
     return code >= 0 ? code : tool_customer_tell_joined(t, &h, reply);
 }
 

@@ -14,6 +14,7 @@
 
 struct joining {
     const char *folder, *recovery;
+    struct pl_bytes passphrase;
     struct pl_crypto *crypto;
     struct pl_wr text, builds;
     struct pl_parsed memory;
@@ -64,9 +65,8 @@ static pl_err check_folder(const struct joining *j)
                               "--dir",
                               j->folder);
     uint8_t given[32];
-    if (j->recovery &&
-        (!s.m.has_recovery || pl_recovery_key_public(given, j->recovery, false) != PL_OK ||
-         memcmp(given, s.m.recovery, sizeof(given)) != 0))
+    if (j->recovery && (!s.m.has_recovery || pl_recovery_key_public(given, j->recovery) != PL_OK ||
+                        memcmp(given, s.m.recovery, sizeof(given)) != 0))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "%s has joined without this recovery key, and its machines' "
                               "measurements cover that choice; give an empty folder with --dir",
@@ -99,8 +99,10 @@ static pl_err write_anchor(struct pl_wr *out, const struct joining *j)
     m.acceptance = pl_wr_span(&proof);
     m.owner = pl_span(spki, pl_pub_to_spki(spki, &pub));
     m.has_recovery = j->recovery != NULL;
-    if (m.has_recovery)
-        PL_TRY(pl_recovery_key_public(m.recovery, j->recovery, true));
+    if (m.has_recovery && pl_file_there(j->recovery))
+        PL_TRY(pl_recovery_key_public(m.recovery, j->recovery));
+    else if (m.has_recovery)
+        PL_TRY(pl_recovery_key_create(m.recovery, j->recovery, pl_span_of(j->passphrase)));
     memcpy(m.team, j->m.team, sizeof(m.team));
     PL_TRY(pl_entropy(m.instance_id, sizeof(m.instance_id)));
     return pl_api_write_customer_anchor(out, &m);
@@ -111,8 +113,9 @@ static pl_err accept_builds(struct joining *j, const char *new_key)
 {
     struct pl_wr anchor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CUSTOMER_ANCHOR_BYTES);
     PL_TRY(pl_file_there(new_key) ? pl_remove_file(new_key) : PL_OK);
-    PL_TRY(pl_signing_key_create(&j->key, new_key,
-                                 &(struct pl_key_file_options){.no_public_file = true}));
+    PL_TRY(pl_signing_key_create(
+        &j->key, new_key,
+        &(struct pl_key_file_options){.passphrase = j->passphrase, .no_public_file = true}));
     pl_err e = write_anchor(&anchor, j);
     if (e == PL_OK)
         e = verify_vaults(j, pl_wr_span(&anchor));
@@ -155,11 +158,13 @@ static pl_err write_reply(struct pl_hsm_result **out, const struct joining *j, c
         out);
 }
 
-pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const char *name,
-                        const char *recovery, struct pl_hsm_result **out)
+pl_err pl_customer_join(const char *folder, struct pl_bytes invitation,
+                        const struct pl_customer_order *order, struct pl_hsm_result **out)
 {
-    struct joining j PL_CLEANUP(joining_free) = {
-        .folder = folder, .recovery = recovery, .builds = pl_wr_heap(PL_POLICY_BYTES)};
+    struct joining j PL_CLEANUP(joining_free) = {.folder = folder,
+                                                 .recovery = order->recovery,
+                                                 .passphrase = order->passphrase,
+                                                 .builds = pl_wr_heap(PL_POLICY_BYTES)};
     char new_key[PL_HSM_PATH_SIZE];
     *out = NULL;
     pl_hsm_enter();
@@ -173,5 +178,5 @@ pl_err pl_customer_join(const char *folder, struct pl_bytes invitation, const ch
     PL_TRY(pl_hsm_join(new_key, folder, KEY_FILE ".new"));
     PL_TRY(pl_customer_is_folder(folder) ? take_addresses(&j) : accept_builds(&j, new_key));
     PL_TRY(complete_folder(&j, new_key));
-    return name ? write_reply(out, &j, name) : PL_OK;
+    return order->name ? write_reply(out, &j, order->name) : PL_OK;
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """An operator moves to a new vault build, which its customers accept, or miss. The argument names a scenario."""
+import base64
 import json
 import os
 import shutil
@@ -61,7 +62,7 @@ def force_descriptor(team, disk, file):
 def story():
     team = Operator()
     team.does('ann', 'identity', 'new', '--out', 'manager.pem')
-    bank = with_disk(team, 'bank', 'data', '--approver', 'manager=manager.pem.pub')
+    bank = with_disk(team, 'bank', 'data', '--approver', 'manager=manager.pem.pub', '--unattended')
     clinic = with_disk(team, 'clinic', 'files')
     team.does('maintainer', 'repair', '--all')
     team.take_over_hosts()
@@ -109,9 +110,11 @@ def late():
     team = Operator()
     bank, clinic = Customer(team, 'bank').admit(), Customer(team, 'clinic').admit('--recovery', 'recovery.pem')
     careless = Customer(team, 'careless')
-    shown = works('a customer may join without a recovery key',
-                  careless.at('join', '--out', careless.reply, 'invitation.json'))
-    ok('and is told what that costs', 'lost for good' in shown, shown)
+    join = 'join', '--out', careless.reply, 'invitation.json'
+    fails_with('a customer does not join without a recovery key', careless.at(*join),
+               'lost for good', '--recovery none')
+    ok('and gets no folder', not os.path.exists(careless.folder + '/owner.pem'))
+    works('unless it refuses one', careless.at(*join, '--recovery=none'))
     fails_with('it cannot add one later',
                careless.at('join', '--out', careless.reply, 'invitation.json', '--recovery', 'late.pem'),
                'without this recovery key')
@@ -139,10 +142,9 @@ def late():
                '1 healthy, 1 LOST, 1 dormant')
     for customer in clinic, careless:
         works(f'{customer.name} accepts too late', customer.at('vault-list', 'accept', '--build', profile))
-    revive = 'key', 'reshare', '--key', 'db', '--recovery', 'recovery.pem', '--policy'
-    fails_with('there is no way back without a recovery copy',
-               careless.at(*revive, write('a.json', careless.does('policy', 'new', 'secret'))), 'no recovery copy')
-    works('the other secret comes back', clinic.at(*revive, write('b.json', clinic.does('policy', 'new', 'secret'))))
+    revive = 'key', 'reshare', '--key', 'db', '--recovery', 'recovery.pem'
+    fails_with('there is no way back without a recovery copy', careless.at(*revive), 'no recovery copy')
+    works('the other secret comes back', clinic.at(*revive))
     ok('under its name', clinic.reads('db'))
     works('and the share that was left is no problem', clinic.at('status'))
     team.at('maintainer', 'repair', '--all')
@@ -212,11 +214,10 @@ def majority():
         shown = works('a replacement is forced', team.add_host(place, '--force'))
     ok('which leaves the secrets dormant', "to its customer's recovery key" in shown, shown)
     works('the customer accepts', bank.at('vault-list', 'accept', '--build', profile))
-    revive = ('key', 'reshare', '--key', 'stopped', '--recovery', 'recovery.pem', '--policy',
-              write('rules.json', bank.does('policy', 'new', 'secret')))
-    fails_with('its recovery key does not undo a freeze', bank.at(*revive), 'is frozen')
-    bank.at('key', 'unfreeze', '--key', 'stopped')
-    works('but works after the unfreeze', bank.at(*revive))
+    works('its frozen secret comes back', bank.at('key', 'reshare', '--key', 'stopped', '--recovery', 'recovery.pem'))
+    fails_with('and is still frozen', bank.at('key', 'recover', '--key', 'stopped'), 'frozen')
+    bank.does('key', 'unfreeze', '--key', 'stopped')
+    ok('until the customer unfreezes it', bank.reads('stopped'))
 
 
 def moved():
@@ -278,5 +279,112 @@ def forged():
                bank.at('key', 'recover', '--key', write('moved.key', json.dumps(moved)), *recovery), 'was altered')
 
 
-SCENARIOS = story, late, guards, majority, moved, forged
+def change_secrets(team, bank):
+    """Each secret gets its last policy or state in another way."""
+    bank.does('identity', 'new', '--out', 'manager.pem')
+    first = bank.policy('secret', 'v1')
+    for name in 'promoted', 'set', 'elsewhere', 'frozen', 'frozen-elsewhere', 'thawed', 'deleted', 'unknown', 'forced':
+        works(f'the customer splits {name}', bank.split(name, '--policy', first))
+    shutil.copytree(bank.folder, 'laptop')
+    for folder, name in (bank.folder, 'promoted'), ('laptop', 'elsewhere'):
+        team.does(folder, 'profile', 'stage', '--key', name, '--app', 'db', '--name', 'v2', bank.profile('v2'))
+        team.does(folder, 'profile', 'review', '--key', name, '--out', name + '.review', 'v2')
+        team.does(folder, 'profile', 'promote', '--key', name, '--reviewed', name + '.review', 'v2')
+        team.does(folder, 'profile', 'retire', '--key', name, '--yes', 'db-v1')
+        if folder == 'laptop':
+            team.does(folder, 'key', 'freeze', '--key', 'frozen-elsewhere')
+    bank.does('key', 'freeze', '--key', 'thawed')
+    shutil.copytree(bank.folder + '/last-known', 'before-status')
+    bank.at('status')
+    # What follows is known only from the commands themselves.
+    bank.does('key', 'unfreeze', '--key', 'thawed')
+    bank.does('key', 'freeze', '--key', 'frozen')
+    bank.does('key', 'delete', '--key', 'deleted', '--yes')
+    bank.does('policy', 'set', '--key', 'set', '--yes', bank.policy('secret', 'v2'))
+    shutil.copy('before-status/' + saved_as(bank, 'promoted'), bank.folder + '/last-known')
+    os.remove(f'{bank.folder}/last-known/{saved_as(bank, "unknown")}')
+    return first
+
+
+def saved_as(bank, name):
+    descriptor = json.loads(read(f'{bank.folder}/keys/{name}.key'))['descriptor']
+    ids = descriptor['split_id'], descriptor['vaults'][0]['handle']
+    return '-'.join(base64.urlsafe_b64decode(each + '==').hex() for each in ids) + '.json'
+
+
+def readers(bank, name):
+    key = f'{bank.folder}/keys/{name}.key'
+    return [build for build in ('v1', 'v2') if bank.on_machine(build, 'key', 'recover', '--key', key).returncode == 0]
+
+
+def last_known():
+    """A recovery uses the last policy and state, also when no share is left."""
+    team = Operator()
+    bank = Customer(team, 'bank').admit('--recovery', 'recovery.pem')
+    first = change_secrets(team, bank)
+    team.take_over_hosts()
+    build, profile = next_build(team)
+    announce(team, profile)
+    for place in range(4):
+        team.new_host(place, build=build)
+        works('the operator forces a host', team.add_host(place, '--force'))
+        team.at('maintainer', 'repair', '--all')
+    bank.at('vault-list', 'accept', '--build', profile)
+
+    def revive(name, *options):
+        return bank.at('key', 'reshare', '--key', name, '--recovery', 'recovery.pem', *options)
+
+    fails_with('an earlier policy is refused, with its builds', revive('promoted', '--policy', first),
+               'admits db-v1, and drops v2')
+    fails_with('so are other rules', revive('forced', '--policy', bank.policy(
+        'secret', 'v1', '--auditor', 'manager.pem.pub')), 'same builds, but other rules')
+    for name, builds in {'promoted': ['v2'], 'set': ['v2'], 'elsewhere': ['v2'], 'thawed': ['v1'], 'frozen': [],
+                         'frozen-elsewhere': []}.items():
+        shown = works(f'{name} comes back', revive(name))
+        ok(f'for the builds {builds}', readers(bank, name) == builds and ('is frozen' in shown) == (not builds), shown)
+    shown = works('another policy needs a decision',
+                  revive('forced', '--policy', bank.policy('secret', 'v2'), '--force'))
+    ok('which is shown', 'admits db-v1, and drops db-v1' in shown and readers(bank, 'forced') == ['v2'], shown)
+    fails_with('a policy that is not known is not guessed', revive('unknown'), 'does not know')
+    fails_with('nor is a given one taken unseen', revive('unknown', '--policy', first), 'admits db-v1')
+    works('with a decision that secret comes back', revive('unknown', '--policy', first, '--force'))
+    ok('frozen', readers(bank, 'unknown') == [])
+    fails_with('a deleted secret stays deleted', revive('deleted'), 'STATE')
+
+
+def guarded():
+    """A customer's private keys are encrypted, and its approvers guard uses as a team's do."""
+    team = Operator()
+    os.environ['PLEIAD_PASSPHRASE_FILE'] = write('passphrase', 'a long passphrase\n')
+    bank = Customer(team, 'bank').admit('--recovery', 'recovery.pem')
+    bank.does('identity', 'new', '--out', 'manager.pem', '--no-passphrase')
+    approver = '--approver', 'manager.pem.pub'
+    for name, options, builds in ('guarded', approver, []), ('unattended', (*approver, '--unattended'), ['v1']):
+        works(f'the customer splits {name}', bank.split(name, '--policy', bank.policy('secret', 'v1', *options)))
+        ok(f'which the builds {builds} read without an approval', readers(bank, name) == builds)
+    for folder in bank.folder, 'ann', 'nobody':
+        for kind in 'disk', 'secret':
+            rules = json.loads(team.does(folder, 'policy', 'new', kind, '--app', bank.profile('v1'), *approver))
+            ok(f'{folder}: the approver of a {kind} guards uses and changes',
+               rules['operations'][0]['when']['approvals'] == rules['mutability']['lifecycle_acts']['approvals'],
+               rules)
+
+    recover = 'key', 'recover', '--key', 'bank/keys/guarded.key', '--recovery', 'recovery.pem'
+    ok('the passphrase opens the recovery key', bank.does(*recover) == 'a secret')
+    fails_with('another does not', bank.at(*recover, env={'PLEIAD_PASSPHRASE_FILE': write('wrong', 'wrong')}),
+               'recovery.pem', 'passphrase')
+    bank.at('key', 'delete', '--key', 'guarded', '--out', 'requests')
+    Customer(team, 'plain').join('--recovery', 'plain.pem', '--no-passphrase')
+    for folder, options in ('sole', ()), ('plain-sole', ('--no-passphrase',)):
+        team.does(folder, 'constellation', 'init', *options)
+        team.does(folder + '-user', 'identity', 'new', *options)
+    for file in ('bank/owner.pem', 'recovery.pem', 'bank/requester.pem', 'sole/owner.pem', 'sole/operator.pem',
+                 'sole-user/owner.pem'):
+        ok(f'{file} is encrypted', read(file).startswith('-----BEGIN ENCRYPTED PRIVATE KEY'))
+    for file in ('plain/owner.pem', 'plain.pem', 'plain-sole/owner.pem', 'plain-sole/operator.pem',
+                 'plain-sole-user/owner.pem'):
+        ok(f'--no-passphrase leaves {file} in clear', read(file).startswith('-----BEGIN PRIVATE KEY'))
+
+
+SCENARIOS = story, late, guards, majority, moved, forged, last_known, guarded
 play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)

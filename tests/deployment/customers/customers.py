@@ -54,7 +54,7 @@ def upgrade(team, bank):
 
 def with_manager(bank):
     bank.does('identity', 'new', '--out', 'manager.pem')
-    return bank.policy('disk', 'db-v1', '--approver', 'manager=manager.pem.pub')
+    return bank.policy('disk', 'db-v1', '--approver', 'manager=manager.pem.pub', '--unattended')
 
 
 def story():
@@ -111,16 +111,17 @@ def admission():
             ("a member's name", renamed_reply(other, 'ben'), 'member, group or policy')):
         if reply.startswith('taken/'):
             os.mkdir('taken')
-            other.does('join', '--out', reply, 'invitation.json')
+            other.does('join', '--recovery=none', '--out', reply, 'invitation.json')
         refused(f'a reply is refused for {what}', team.at('ann', 'team', 'add', reply, *team.quorum()), cause)
     team.does('owner', 'identity', 'new')
     for folder in 'ben', 'owner':
         refused(f"{folder}'s folder cannot become a customer's",
-                team.at(folder, 'join', '--out', 'x.json', 'invitation.json'), 'needs a new key')
+                team.at(folder, 'join', '--recovery=none', '--out', 'x.json', 'invitation.json'), 'needs a new key')
     invitation = json.loads(read('invitation.json'))
     invitation['files'].append({'content': 'AA', 'path': '/roots/own.pem'})
     refused("an invitation with the operator's own root is refused",
-            team.at('new', 'join', '--out', 'x.json', write('rooted.json', json.dumps(invitation))), 'invitation')
+            team.at('new', 'join', '--recovery=none', '--out', 'x.json', write('rooted.json', json.dumps(invitation))),
+            'invitation')
 
     team.does('ann', 'team', 'remove', 'bank', *team.quorum())
     fails_with('a removed customer creates nothing', bank.split('more'), 'customer')
@@ -181,7 +182,8 @@ def refusals():
               'files': [file for file in member['files'] if file['path'].startswith('/authority/')],
               'typ': 'pleiad-customer-invitation-1'}
     fails_with('even if their operator writes the invitation by hand',
-               team.at('victim', 'join', '--out', 'victim.json', write('forged.json', json.dumps(forged))),
+               team.at('victim', 'join', '--recovery=none', '--out', 'victim.json',
+                       write('forged.json', json.dumps(forged))),
                'can open this vault')
     ok('and no key is left that has accepted them', not [name for name in os.listdir('victim') if 'owner' in name])
     team.does('open', 'dev', 'down')

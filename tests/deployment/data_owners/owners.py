@@ -334,7 +334,9 @@ def trust():
 def unlockable():
     team = Provider()
     alice, bob = User(team, 'alice').enrol(), PasskeyUser(team, 'bob').enrol()
-    for command in (('ann', 'policy', 'new', 'mac', '--data-owner', '--app', V1 + '.profile'),
+    template = 'ann', 'policy', 'new', 'mac', '--data-owner', '--app', V1 + '.profile'
+    fails('no template falls back to unlockable vaults', team.at(*template), 'accept that with --unlockable')
+    for command in ((*template, '--unlockable'),
                     ('alice', 'grant', 'issue', '--policy', team.first, '--name', 'other')):
         done = team.at(*command)
         ok(f'{command[1]} {command[2]} says who could read the data',
@@ -420,7 +422,8 @@ def words():
                           ('ann', 'team', 'add', 'notes', *team.quorum())):
         fails(f"{command[0]} {command[1]} refuses a template that refers to the team's list of builds",
               team.at(who, *command, '--policy', team.file(listed)), 'name the builds themselves')
-    signing = team.at('ann', 'policy', 'new', 'signing', '--data-owner', '--app', V1 + '.profile').stderr
+    signing = team.at('ann', 'policy', 'new', 'signing', '--data-owner', *team.risks,
+                      '--app', V1 + '.profile').stderr
     ok('a signing key is not described as reading', 'asks to sign in your name' in signing, signing)
     done = team.at('ann', 'team', 'add', '--policy', both, 'notes', *team.quorum())
     ok('the team is not advised to retire a build of these keys',

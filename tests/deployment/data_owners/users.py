@@ -35,6 +35,7 @@ class Provider(Reference):
 
     def set_up(self, *options):
         super().set_up(*options)
+        self.risks = () if '--sealed' in options else ('--unlockable',)
         for build in V1, V2:
             write(build + '.profile',
                   self.does('ann', 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
@@ -43,7 +44,7 @@ class Provider(Reference):
 
     def template(self, *builds):
         apps = [f'--app=notes={build}.profile' for build in builds]
-        return self.file(self.does('ann', 'policy', 'new', 'encryption', '--data-owner', *apps))
+        return self.file(self.does('ann', 'policy', 'new', 'encryption', '--data-owner', *self.risks, *apps))
 
     def file(self, content):
         return write(self.new_name('file'), content if isinstance(content, str) else json.dumps(content))

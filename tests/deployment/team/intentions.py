@@ -270,7 +270,7 @@ def policies():
         ('approvers', 'signing', '--client=agent1', '--approver=ben', '--approver=cy', '--approvals=1'),
         ('outsider', 'signing', '--client=dan=dan/identity.pem.pub'),
         ('programs', 'disk', '--app=installer=v1.profile', '--app=machine=v2.profile'),
-        ('data-owners', 'encryption', '--data-owner', '--app=notes=v1.profile'),
+        ('data-owners', 'encryption', '--data-owner', '--unlockable', '--app=notes=v1.profile'),
     ]:
         file = write(name + '.policy', team.does('ann', 'policy', 'new', *options))
         check('policy-' + name, ask('team', 'add', '--policy', file, 'p'), 'approve the policy p',

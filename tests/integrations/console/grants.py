@@ -96,7 +96,8 @@ def check_all():
     pleiad('dev', 'up', '--vaults', '1')
     Path('data').mkdir()
     Path('notes.profile').write_text(pleiad('sim', 'measure', '--as', 'notes', '--', PLEIAD).stdout)
-    pleiad('policy', 'new', 'encryption', '--data-owner', '--app', 'notes.profile', '--out', 'data/note.template')
+    pleiad('policy', 'new', 'encryption', '--data-owner', '--unlockable', '--app', 'notes.profile',
+           '--out', 'data/note.template')
     alice = Owner(Console(0, '--data-owners', 'data'), 'alice')
     template = check_offer(alice)
     check_decisions(alice, Owner(alice.console, 'bob'), template)

@@ -61,7 +61,8 @@ def builds(name):
 
 def approve_notes(team, build, template):
     write('notes.profile', team.does('ann', 'sim', 'measure', '--run', *build))
-    team.does('ann', 'policy', 'new', 'encryption', '--data-owner', '--app=notes.profile', '--out', template)
+    team.does('ann', 'policy', 'new', 'encryption', '--data-owner', '--unlockable', '--app=notes.profile',
+              '--out', template)
     team.does('ann', 'team', 'add', '--policy', template, 'notes', *team.quorum())
 
 
