@@ -47,18 +47,19 @@ static pl_err post(struct world *w, const struct pl_peer *who, const char *op, c
     return world_call(w, who, "POST", world_join(key, op), body, NULL);
 }
 
-/* The key list is the target's; `signer` signs the import key. */
-static void make_offer_of(const struct world *signer, enum pl_offer kind)
+/* The key list is that of `at`; `signer` signs the import key. */
+static void make_offer_at(char to[static sizeof(offer)], struct world *at,
+                          const struct world *signer, enum pl_offer kind)
 {
     struct pl_wr list PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
     struct pl_wr import_key PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
-    struct pl_wr out = pl_wr_fixed(offer, sizeof(offer));
-    const struct pl_env env = {.crypto = target.c,
+    struct pl_wr out = pl_wr_fixed(to, sizeof(offer));
+    const struct pl_env env = {.crypto = at->c,
                                .keys = &signer->keys,
-                               .self = &target.self,
-                               .secrets = &target.secrets,
-                               .now = {target.now_s, target.now_s}};
-    CHECK_OK(pl_key_list_make(target.c, &list, &target.self, &target.keys.identity));
+                               .self = &at->self,
+                               .secrets = &at->secrets,
+                               .now = {at->now_s, at->now_s}};
+    CHECK_OK(pl_key_list_make(at->c, &list, &at->self, &at->keys.identity));
     CHECK_OK(pl_import_key(&import_key, &env, kind));
     CHECK_OK(pl_api_write_import_offer(&out, &(struct pl_api_import_offer){
                                                  .certificate = PL_LIT("double"),
@@ -66,6 +67,11 @@ static void make_offer_of(const struct world *signer, enum pl_offer kind)
                                                  .key_list = pl_wr_span(&list),
                                              }));
     pl_wr_u8(&out, 0);
+}
+
+static void make_offer_of(const struct world *signer, enum pl_offer kind)
+{
+    make_offer_at(offer, &target, signer, kind);
 }
 
 /* It is hybrid when keytypes/post_quantum.py runs these tests with OpenSSL 3.5. */
@@ -527,6 +533,94 @@ TEST(replicas_rotate_to_the_same_key)
     tag_of(here, &source);
     tag_of(there, &target);
     CHECK(memcmp(here, there, 32) == 0 && memcmp(here, first, 32) != 0);
+    stop();
+}
+
+/* What the target needs to take a version from the source. */
+struct version_delivery {
+    struct pl_api_rotate m;
+    struct pl_claims claims;
+    char offer[sizeof(offer)];
+    uint8_t parcel[2048];
+};
+
+static pl_err seal_version(struct version_delivery *d, const struct pl_peer *who, unsigned version)
+{
+    char more[32];
+    struct pl_api_transferred sealed;
+    CHECK(snprintf(more, sizeof(more), ",\"version\":%u", version) > 0);
+    PL_TRY(send_as(who, "/replicate", more));
+    read_answer(&source, PL_API_transferred, &sealed);
+    PL_REQUIRE(sealed.parcel.n <= sizeof(d->parcel), NO_SPACE);
+    memcpy(d->parcel, sealed.parcel.p, sealed.parcel.n);
+    make_offer_at(d->offer, &source, &source, PL_OFFER_X25519);
+    d->claims = target_claims;
+    memcpy(d->claims.pleiad.vault_id, source.self.vault_id, 32);
+    target.other_vault = &d->claims;
+    d->m = (struct pl_api_rotate){.has_offer = true,
+                                  .offer = pl_span_str(d->offer),
+                                  .has_parcel = true,
+                                  .parcel = pl_span(d->parcel, sealed.parcel.n),
+                                  .has_vault_id = true,
+                                  .has_version = true,
+                                  .version = version};
+    memcpy(d->m.vault_id, source.self.vault_id, 32);
+    return PL_OK;
+}
+
+static pl_err deliver_version(const struct version_delivery *d)
+{
+    struct pl_wr out = pl_wr_fixed(text, sizeof(text));
+    PL_TRY(pl_api_write_rotate(&out, &d->m));
+    pl_wr_u8(&out, 0);
+    return post(&target, &owner, "/rotate", text);
+}
+
+TEST(a_fresh_version_passes_only_between_accepted_holders)
+{
+    static const char fresh[] = "{\"fresh\":true,\"version\":2}";
+    static struct version_delivery d;
+    uint8_t here[32], there[32];
+    start(USES MUTABLE REPLICAS NO_QUOTA);
+    new_typed("hmac_sha256");
+    CHECK_ERR(post(&source, &owner, "/rotate", fresh), USE_MEMBER);
+    approve_target();
+    CHECK_OK(send("/replicate"));
+    CHECK_OK(receive(&target));
+    CHECK_ERR(post(&source, &owner, "/rotate", "{\"fresh\":true}"), JSON_MISSING);
+    CHECK_ERR(seal_version(&d, &owner, 2), KEY_VERSION);
+    CHECK_OK(post(&source, &owner, "/rotate", fresh));
+    CHECK_ERR(send_as(&owner, "/hand_over", ",\"version\":2"), USE_MEMBER);
+    CHECK_ERR(seal_version(&d, &app, 2), DENIED);
+    NEED(CHECK_OK(seal_version(&d, &owner, 2)));
+
+    d.parcel[d.m.parcel.n - 1] ^= 1;
+    CHECK_ERR(deliver_version(&d), PARCEL);
+    d.parcel[d.m.parcel.n - 1] ^= 1;
+    const struct pl_claims accepted = d.claims;
+    d.claims = source.app_claims;
+    d.claims.has_pleiad = true;
+    d.claims.pleiad = accepted.pleiad;
+    CHECK_ERR(deliver_version(&d), TRANSFER_PROFILE);
+    d.claims = accepted;
+    CHECK_OK(deliver_version(&d));
+    CHECK_ERR(deliver_version(&d), ROTATE_VERSION);
+
+    restart(&target);
+    CHECK_OK(post(&source, &owner, "/rotate", NULL));
+    NEED(CHECK_OK(seal_version(&d, &owner, 3)));
+    CHECK_ERR(deliver_version(&d), PARCEL); /* it is a derived one */
+    CHECK_OK(post(&target, &owner, "/rotate", NULL));
+    tag_of(here, &source);
+    tag_of(there, &target);
+    CHECK(memcmp(here, there, 32) == 0);
+
+    /* A vault with other material cannot open the parcel. */
+    CHECK_OK(post(&target, &owner, "/rotate", "{\"fresh\":true,\"version\":4}"));
+    CHECK_OK(post(&source, &owner, "/rotate", "{\"fresh\":true,\"version\":4}"));
+    CHECK_OK(post(&source, &owner, "/rotate", "{\"fresh\":true,\"version\":5}"));
+    NEED(CHECK_OK(seal_version(&d, &owner, 5)));
+    CHECK_ERR(deliver_version(&d), PARCEL);
     stop();
 }
 

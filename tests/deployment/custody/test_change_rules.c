@@ -238,7 +238,11 @@ TEST(a_rotation_needs_most_replicas_and_a_retirement_all)
     ROW(rotating_without(0), d->state = PL_COPY_FROZEN, FAILS(ROTATE(), REPLICA_LAGS));
     ROW(rotating_without(0), d->differs = true,
         FAILS(ROTATE(), REPLICA_DIFFERS) && copy->version == 3);
-    ROW(rotating_without(0), d->derives = true, FAILS(ROTATE(.fresh = true), CALL_ARGUMENT));
+    ROW(rotating_without(C | D), copy->derives = true, p->of_team = false,
+        FAILS(ROTATE(.fresh = true), REPLICA_LAGS) && copy->version == 3);
+    /* Only the silent replica may have the fresh version 4, so no other replica derives one. */
+    ROW(rotating_without(D), pl_fresh_set(&p->fresh, ++p->version, true),
+        FAILS(ROTATE(), REPLICA_LAGS) && copy->version == 3);
     ROW(rotating_without(0), AT(C | D, copy[i].version = 2),
         FAILS(ROTATE(), OK) && d->version == 3);
     ROW(rotating_without(0), p->version = PL_KEY_VERSIONS_MAX,

@@ -129,7 +129,7 @@ def adopt(four):
 
 def maintain(members):
     os.remove(c.path("home", "operator.pem"))
-    operator = c.json("constellation", "init", "--replicas", "1", "--threshold", "1")["operator"]
+    operator = c.json("constellation", "init")["operator"]
     c.must("team", "invite", "--out", "invitation.json")
     c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
     holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]

@@ -308,9 +308,10 @@ TEST(a_typed_key_signs_with_approvals)
     struct pl_hsm_call call = {.op = PL_HSM_SIGN, .data = {"release", 7}};
     size_t n;
     NEED(CHECK_OK(begin(&f, "sign")));
-    NEED(CHECK_OK(pl_hsm_key_create(&key, f.hsm,
-                                    &PL_HSM_KEY_SPEC(.name = "typed", .type = "ed25519",
-                                                     .policy = {f.policy, strlen(f.policy)}))));
+    NEED(CHECK_OK(
+        pl_hsm_key_create(&key, f.hsm,
+                          &PL_HSM_KEY_SPEC(.name = "typed", .type = "ed25519", .replicas = 1,
+                                           .policy = {f.policy, strlen(f.policy)}))));
     CHECK_ERR(pl_hsm_run(key, &call, NULL), DENIED);
     NEED(CHECK_OK(pl_hsm_approval_request(key, &call, 1, NULL, 0, &f.json)));
     const void *text = pl_hsm_result_bytes(f.json, &n);
