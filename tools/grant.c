@@ -63,6 +63,17 @@ static int check_for_owner(struct tool *t)
     return -1;
 }
 
+/* A sole owner's folder also adds its defaults to the policy of a typed key. */
+static pl_err open_folder(struct tool *t, struct tool_home *h, struct pl_app **app,
+                          struct pl_wr *policy)
+{
+    PL_TRY(tool_home(h, t, false));
+    PL_TRY(tool_app(app, h, false));
+    if (!tool_text(t, "type") || pl_customer_is_folder(h->dir))
+        return PL_OK;
+    return pl_grant_follow_defaults(policy, *app, h->dir, tool_text(t, "type"));
+}
+
 static int issue(struct tool *t)
 {
     struct tool_home h;
@@ -89,11 +100,7 @@ static int issue(struct tool *t)
                    : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "policy"), e);
-    e = tool_home(&h, t, false);
-    if (e == PL_OK)
-        e = tool_app(&app, &h, false);
-    if (e == PL_OK && tool_text(t, "type") && !pl_customer_is_folder(h.dir))
-        e = pl_grant_follow_defaults(&text, app, h.dir, tool_text(t, "type"));
+    e = open_folder(t, &h, &app, &text);
     if (e != PL_OK)
         return tool_app_fail(t, app, tool_home_name(t), e);
     struct pl_grant_spec spec = {.name = name ? name : "grant",

@@ -22,8 +22,9 @@ bool pl_record_has_fresh_version(const struct record *r)
 }
 
 /* The binding is secret, and is therefore kept in the arena. */
-static pl_err bind(struct parcel_binding **out, const struct pl_env *env, struct pl_span base,
-                   const struct record *r, const uint8_t target[static 32])
+static pl_err bind_to_holder(struct parcel_binding **out, const struct pl_env *env,
+                             struct pl_span base, const struct record *r,
+                             const uint8_t target[static 32])
 {
     static const uint8_t no_policy[PL_SHA256_BYTES];
     uint8_t *mac = pl_arena_take(env->secrets, PL_SHA256_BYTES);
@@ -74,8 +75,8 @@ static pl_err seal_version(struct pl_wr *out, const struct pl_turn *t, const str
     uint8_t *plain = pl_arena_take(env->secrets, room);
     PL_REQUIRE(secret && plain, NO_MEMORY);
     PL_TRY(pl_version_open(secret, &at, &base));
-    PL_TRY(bind(&bound, env, pl_span(secret, pl_version_secret_bytes(&base)), r,
-                t->act.params.to_vault));
+    PL_TRY(bind_to_holder(&bound, env, pl_span(secret, pl_version_secret_bytes(&base)), r,
+                          t->act.params.to_vault));
     struct pl_wr w = pl_wr_fixed(plain, room);
     PL_TRY(pl_parcel_put_version(&w, env, r, &v));
     return pl_parcel_seal(out, t, env, bound, pl_wr_span(&w));
@@ -134,7 +135,7 @@ pl_err pl_receive_version(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(verify_source(&parcel, t, env));
     PL_TRY(pl_version_base(&base, r, t->change.use.version));
     PL_TRY(pl_turn_unseal(&secret, t, env, &base));
-    PL_TRY(bind(&bound, env, secret, r, env->self->vault_id));
+    PL_TRY(bind_to_holder(&bound, env, secret, r, env->self->vault_id));
     PL_TRY(pl_parcel_open(&plain, t, env, bound, parcel));
     struct coder k = {.r = pl_rd(plain)};
     pl_code_parcel_version(&k, &item);

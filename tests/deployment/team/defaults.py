@@ -89,7 +89,8 @@ def commands():
 def restored(plain, whole, folder):
     key, nonce = os.urandom(32), os.urandom(12)
     old = 'vault:v1:' + b64(nonce + AESGCM(key).encrypt(nonce, b'text', None))
-    for versions, agent, wanted in ((RESTORED_VERSIONS_MAX + 1, plain, None), (RESTORED_VERSIONS_MAX + 1, whole, (1, 3)),
+    for versions, agent, wanted in ((RESTORED_VERSIONS_MAX + 1, plain, None),
+                                    (RESTORED_VERSIONS_MAX + 1, whole, (1, 3)),
                                     (RESTORED_VERSIONS_MAX, plain, (2, 4))):
         name = f'moved-{versions}-{bool(wanted)}'
         export = {'type': 'aes256-gcm96', 'keys': {v + 1: b64(key) for v in range(versions)}}
@@ -238,8 +239,8 @@ def grants():
     refused('one that would have a single copy is refused',
             owner.at(APP, 'key', 'create', '--name', 'single', '--type', 'p256', '--grant', 'p256.grant'),
             'only one copy', '--replicas 1')
-    creates('unless that is asked for', owner, 'single p256 --grant p256.grant --replicas 1', (1, 1), 'whole in its vault',
-            who=APP)
+    creates('unless that is asked for', owner, 'single p256 --grant p256.grant --replicas 1', (1, 1),
+            'whole in its vault', who=APP)
 
 
 def sole_owner():
