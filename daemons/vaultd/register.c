@@ -123,7 +123,7 @@ static pl_err check_rights(struct request *q)
     pthread_mutex_unlock(&w->vd->mutex);
     PL_TRY(e);
     PL_REQUIRE(call->m.has_id ? call->by.member : q->roster && call->by.attested, DENIED);
-    PL_REQUIRE(memcmp(call->m.roster, q->roster->sha256, 32) == 0, RECORD_ROSTER);
+    PL_REQUIRE(memcmp(call->m.roster, call->by.roster, 32) == 0, RECORD_ROSTER);
     w->env.now = call->now;
     if (!call->m.has_id)
         return check_application(w, call, q->roster);
