@@ -5,7 +5,7 @@ import re
 
 from forging import canonical, forged, stated
 from naming import advice, new_folder, overwrite, spare_vault
-from harness.reference import Agent, Reference, b64, end, ok, play, policy, read, said, write
+from harness.reference import Reference, b64, end, ok, play, policy, read, said, write
 
 SIGN = 3  # in the protocol of the PKCS#11 module's socket
 

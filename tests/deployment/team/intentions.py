@@ -222,7 +222,7 @@ def people():
     forgery = Forgery(edited(lambda roster: None))  # The command needs sealed vaults.
     forgery.edit_annex(lambda annex: annex.update(customers=[{'key': OTHER_ID, 'name': 'bank'}]))
     check('customer', forgery.write(), "change the team's customers")
-    check('no-passkey', edited(lambda roster: roster['passkeys'].clear()), 'withdraw a passkey of agent1')
+    check('no-passkey', ask('team', 'add', '--drop-passkeys', 'agent1'), 'withdraw a passkey of agent1')
 
 
 def profile(name):

@@ -47,7 +47,8 @@ def set_up(team):
     team.does('ben', 'approval', 'sign', 'agents.json', '--yes', '--out', 'signed.json')
     applied = team.does('ann', 'team', 'apply', 'signed.json')
     ok('one request approves the usual policies', usual == {kind: json.loads(read(policy(kind))) for kind in usual})
-    ok('repeating the command changes nothing', team.does('ann', 'team', 'agents', '--group=agents', *members) == applied)
+    ok('repeating the command changes nothing',
+       team.does('ann', 'team', 'agents', '--group=agents', *members) == applied)
 
 
 def sharing(team, first, second):
@@ -63,7 +64,7 @@ def sharing(team, first, second):
         ok('two rotations at once add two versions', encrypt(first, 'whole').startswith('vault:v3:'), rotated)
     ok("an agent configures the other's key", put(second, 'transit/keys/whole/config', deletion_allowed=True)[0] == 200)
     written = [put(agent, 'secret/data/db', data={'a': 'b'})[1] for agent in (first, second)]
-    ok('and overwrites its secret', [answer.get('version') for answer in written] == [1, 2], written, read(first.log))
+    ok('and overwrites its secret', [answer.get('version') for answer in written] == [1, 2], written)
     team.does('ann', 'team', 'remove', '--group', 'pleiad.agents', 'agent1', *team.quorum())
     team.does('ann', 'team', 'add', '--group', 'agents', 'agent1', *team.quorum())
     refused = put(team.agent('agent1'), 'transit/keys/whole/config', deletion_allowed=False)

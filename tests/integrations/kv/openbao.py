@@ -11,7 +11,7 @@ import threading
 from unittest.mock import patch
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from harness.reference import PLEIAD, Agent, Reference, b64, end, ok, play, policy, read, run, write
+from harness.reference import PLEIAD, Agent, Reference, b64, end, ok, play, policy, run, write
 
 PAGE, HELLO, TIME = 5, b64(b'hello'), '2025-01-02T03:04:05.123456789Z'
 SECRETS = {f's{i:02}' for i in range(12)} | {f'a b&c=%/{name}' for name in 'abcdefg'} | {'s04/below', 'strict'}
