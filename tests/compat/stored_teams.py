@@ -15,7 +15,6 @@ BLOBS = {name: (name + ".blob", secret(name)) for name in ("cipher", "joint-ciph
 class Stored:
     """The defaults are those of a reference deployment; see deployments.py."""
     archive: str
-    is_upgraded: bool = False
     has_old_mount: bool = False
     ben: str | None = "home/ben"  # the folder of the second administrator, if the quorum is two
     agent: str | None = "home/agent1"  # with a KV secret and a Transit key; its team also has a disk and a split secret
@@ -35,8 +34,7 @@ class Stored:
                 "--kv-policy", self.policies + "kv.json")
 
 
-LATER = {"0.3.0": Stored("reference"), "0.4.0": Stored("reference"), "0.5.0": Stored("reference"),
-         "0.6.0": Stored("reference", is_upgraded=True)}
+LATER = dict.fromkeys(("0.3.0", "0.4.0", "0.5.0", "0.6.0"), Stored("reference"))
 TEAMS = {"0.2.0": Stored("team", has_old_mount=True, ben="ben", agent="agent", policies="", custodians=(), up=()),
          **LATER}
 BACKUPS = {"0.2.0": Stored("threshold-backup", ben=None, agent=None, custodians=("Dee.asc", "Eli.asc"), up=(),

@@ -66,11 +66,10 @@ def serve(when):
 def upgrade():
     before = serial(f)
     done = f.run("team", "upgrade")
-    if stored.ben and not stored.is_upgraded:
+    if stored.ben:
         request, = f.json("approve", "--dir", stored.ben)
         done = f.run("approve", request["id"], "--yes", "--dir", stored.ben)
-    ok("one request and one approval upgrade the team, unless it needs none",
-       done.returncode == 0 and serial(f) == before + (not stored.is_upgraded), done)
+    ok("one request and one approval upgrade the team", done.returncode == 0 and serial(f) == before + 1, done)
     done = f.run("team", "upgrade")
     ok("nothing is left for another", b"upgraded already" in done.stderr and UPGRADE not in advised(f), done)
 
@@ -91,7 +90,7 @@ def test():
         restore()
     start(f, stored)
     serve("before the upgrade")
-    ok("the status advises the upgrade if the team needs it", (UPGRADE in advised(f)) != stored.is_upgraded)
+    ok("the status advises the upgrade", UPGRADE in advised(f))
     upgrade()
     ok("and the migration of an old mount", ("pleiad kv migrate secret/" in advised(f)) == stored.has_old_mount)
     if stored.has_old_mount:
