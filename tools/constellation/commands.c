@@ -26,14 +26,18 @@ static bool sets_defaults(const struct tool *t)
 
 /* ---- init ------------------------------------------------------------------------------------ */
 
-static pl_err create_owner(const struct tool *t, const struct tool_home *h)
+/* The owner's key comes first, because the operator's is encrypted if that one is. `failed` names
+ * the file after an error. */
+static pl_err create_keys(char operator_id[static HEX_SIZE], char failed[static PATH_MAX],
+                          const struct tool *t, const struct tool_home *h)
 {
-    char path[PATH_MAX];
-    tool_path(path, h, "owner.pem");
-    if (!tool_exists(path))
-        PL_TRY(
-            tool_key_file_new(path, tool_encrypts_new_key(tool_flag(t, "no-passphrase")), false));
-    return tool_instance_ensure(h);
+    char record[PATH_MAX];
+    tool_path(record, h, RECORD_FILE);
+    tool_path(failed, h, "owner.pem");
+    const bool encrypts = tool_encrypts_new_key(tool_flag(t, "no-passphrase"));
+    if (!tool_exists(record) && !tool_exists(failed))
+        PL_TRY(tool_key_file_new(failed, encrypts, false));
+    return tool_operator(operator_id, h, NULL, failed);
 }
 
 static pl_err create_folder(const struct tool *t, const struct tool_home *h, const char *name)
@@ -42,7 +46,9 @@ static pl_err create_folder(const struct tool *t, const struct tool_home *h, con
     PL_REQUIRE(r, NO_MEMORY);
     snprintf(r->name, sizeof(r->name), "%s", name);
     r->pin_witnesses = tool_flag(t, "pin-witnesses");
-    pl_err e = tool_defaults_write(h, t);
+    pl_err e = tool_instance_ensure(h);
+    if (e == PL_OK)
+        e = tool_defaults_write(h, t);
     if (e == PL_OK)
         e = record_write(r, h, RECORD_FILE);
     free(r);
@@ -97,11 +103,7 @@ static int init(struct tool *t)
                           h.dir);
     if (exists)
         tool_note(t, "%s is already initialised, and stays as it is", h.dir);
-    /* This comes first, because the operator's key is encrypted if the owner's is. */
-    e = exists ? PL_OK : create_owner(t, &h);
-    if (e != PL_OK)
-        return tool_fail(t, h.dir, e);
-    e = tool_operator(operator_id, &h, NULL, other);
+    e = create_keys(operator_id, other, t, &h);
     if (e != PL_OK)
         return tool_fail(t, other, e);
     e = exists ? PL_OK : create_folder(t, &h, name);
