@@ -14,6 +14,7 @@
 #include "tools/approve/attend.h"
 #include "tools/audit/archived.h"
 #include "tools/cli/maintained.h"
+#include "tools/constellation/closing.h"
 #include "tools/maintain/maintain.h"
 #include "tools/proc.h"
 
@@ -159,6 +160,7 @@ static int wait_for(const struct pollfd *backup_end, int ms)
 #define tool_key_digest(out, key)          (*(out) = 1, PL_OK)
 #define tool_proc_finish(argv, ms)         (world.upload_limit_ms = (ms), world.upload_status)
 #define tool_attend_requests(t, keys, ...) (world.read_keys = (keys), perform(STEP_REQUESTS))
+#define closing_attend(t)                  (perform(STEP_CLOSING) == PL_OK ? -1 : TOOL_REFUSED)
 #define tool_announce_requests(...)        perform(STEP_WEBHOOK)
 #define pl_webhook_read(...)               PL_OK
 #define pl_team_is_folder(folder)          true
