@@ -100,8 +100,7 @@ pl_err pl_custodian_verify(const struct pl_team *team, const struct pl_api_team_
 }
 
 pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
-                             struct pl_custodian_name who, const struct pl_openpgp *openpgp,
-                             bool signs)
+                             struct pl_custodian_name who, const struct pl_openpgp *openpgp)
 {
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
@@ -125,10 +124,9 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     if (!valid || signed_text(&text, team->info.id, m) != PL_OK)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a custodian's name is UTF-8 text of 1 to 127 "
                                                     "bytes, and their fingerprint has 40 to 64");
-    if (signs)
-        PL_TRY(openpgp->sign(openpgp->arg, who.fingerprint, pl_bytes_of(pl_wr_span(&text)),
-                             signature, &m.signature.n));
-    m.has_signature = signs;
+    PL_TRY(openpgp->sign(openpgp->arg, who.fingerprint, pl_bytes_of(pl_wr_span(&text)), signature,
+                         &m.signature.n));
+    m.has_signature = true;
     PL_TRY(pl_custodian_verify(team, &m, openpgp));
     return pl_api_write_team_custodian(out, &m);
 }
@@ -170,6 +168,12 @@ pl_err pl_custodian_verify_request(const struct pl_approval *request, struct pl_
     pl_hsm_enter();
     for (size_t i = 0; r->next && i < r->next->m.custodians.n; i++) {
         const struct pl_api_team_custodian *entry = &r->next->m.custodians.v[i];
+        if (!entry->has_signature && !pl_roster_has_custodian(r->current, entry))
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                                  "the custodian %s has not signed their new recovery key, so the "
+                                  "requester could have kept it; have them run `pleiad join "
+                                  "--custodian` on an invitation instead",
+                                  PL_NAME_SHOWN(entry->name));
         /* The first roster had no signers who could have verified it. */
         const bool required =
             keyring.n || r->current->m.serial == 1 || !pl_roster_has_custodian(r->current, entry);

@@ -16,10 +16,10 @@ struct pl_custodian {
 /* A row of a vault that has not been asked yet. It borrows from `vault`. */
 struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault);
 
-/* Appends a team_custodian with a new seed. With `signs`, the custodian signs it. */
+/* Appends a team_custodian with a new seed, which the custodian signs. */
 PL_CHECKED pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
                                         struct pl_custodian_name who,
-                                        const struct pl_openpgp *openpgp, bool signs);
+                                        const struct pl_openpgp *openpgp);
 /* Verifies the entry's signature, if it has one. CUSTODIAN_SIGNATURE. */
 PL_CHECKED pl_err pl_custodian_verify(const struct pl_team *team,
                                       const struct pl_api_team_custodian *entry,

@@ -304,15 +304,6 @@ static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_chan
 
 /* ---- Custodians ------------------------------------------------------------------------------ */
 
-static pl_err new_custodian(struct pl_api_team_custodian *out, struct pl_team *team,
-                            struct pl_custodian_name who, const struct pl_openpgp *openpgp,
-                            bool signs)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
-    PL_TRY(pl_custodian_generate(&text, team, who, openpgp, signs));
-    return parse_kept(team->draft, PL_API_team_custodian, out, pl_wr_span(&text));
-}
-
 static int by_fingerprint(const void *a, const void *b)
 {
     return strcmp(((const struct pl_api_team_custodian *)a)->fingerprint,
@@ -330,10 +321,14 @@ static pl_err set_custodians(struct pl_team *team, const struct pl_team_change *
         const struct pl_custodian_name who = c->custodian[i];
         PL_REQUIRE(who.name && who.fingerprint, CALL_ARGUMENT);
         const struct pl_api_team_custodian *stays = pl_roster_custodian(&d->m, who.fingerprint);
-        if (stays)
-            next[i] = *stays;
-        PL_TRY(stays ? pl_custodian_verify(team, stays, c->openpgp)
-                     : new_custodian(&next[i], team, who, c->openpgp, false));
+        if (!stays)
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                                  "%s is not a custodian yet, and must generate their own recovery "
+                                  "key; have them run `pleiad join --custodian` on an invitation, "
+                                  "and give their reply to `pleiad team add`",
+                                  who.fingerprint);
+        next[i] = *stays;
+        PL_TRY(pl_custodian_verify(team, stays, c->openpgp));
     }
     qsort(next, c->custodians, sizeof(*next), by_fingerprint);
     memcpy(d->custodian, next, c->custodians * sizeof(*next));
@@ -355,12 +350,14 @@ static pl_err add_certificate(struct pl_roster_draft *d, struct pl_bytes certifi
 static pl_err renew_custodian(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     struct pl_api_team_custodian next;
     const struct pl_api_team_custodian *old = pl_roster_custodian(&d->m, c->renew_custodian);
     if (!old)
         return refuse("this is not one of the present custodians", c->renew_custodian);
-    PL_TRY(new_custodian(&next, team, (struct pl_custodian_name){old->name, old->fingerprint},
-                         c->openpgp, true));
+    PL_TRY(pl_custodian_generate(
+        &text, team, (struct pl_custodian_name){old->name, old->fingerprint}, c->openpgp));
+    PL_TRY(parse_kept(d, PL_API_team_custodian, &next, pl_wr_span(&text)));
     d->custodian[old - d->custodian] = next;
     return add_certificate(d, c->certificate);
 }

@@ -284,7 +284,7 @@ static pl_err put_custodian(struct pl_jw *j, const struct pl_team *team,
                       "with `gpg --edit-key`",
                       CERTIFICATE_BYTES);
     PL_TRY(check_decrypts(spec));
-    PL_TRY(pl_custodian_generate(&entry, team, spec->custodian, spec->openpgp, true));
+    PL_TRY(pl_custodian_generate(&entry, team, spec->custodian, spec->openpgp));
     pl_jw_put_b64u(j, "certificate", pl_span_of(spec->certificate));
     pl_jw_put_raw(j, "custodian", pl_wr_span(&entry));
     return PL_OK;

@@ -1,5 +1,7 @@
 """Custodians of the team in desks.py, with real gpg keys. Run the test with play(test, end) from here."""
 import json
+import os
+import tempfile
 
 from harness import desks
 from harness.desks import PLEIAD, change, key_of, ok, play, pleiad, read, refused, run, said, until, write  # noqa: F401
@@ -26,6 +28,15 @@ class Custodian(Holder):
     def does(self, *args):
         return pleiad(*args, env=self.env)
 
+    def reply(self):
+        """Answers a new invitation from Ann, in a folder that is not kept. Returns the file."""
+        with tempfile.TemporaryDirectory(dir='.') as scratch:
+            invitation = write(scratch + '/invitation.json', pleiad('team', 'invite'))
+            reply = f'{os.path.basename(scratch)}.reply'
+            self.does('join', invitation, '--dir', scratch + '/folder', '--no-passphrase', '--custodian',
+                      '--name', 'custodian-' + self.fingerprint[-8:].lower(), '--out', reply)
+        return reply
+
     def renew(self):
         request = f'renewal-{roster()["serial"]}.json'
         self.does('team', 'custodians', '--renew', '--out', request)
@@ -48,10 +59,23 @@ def sign(request):
 
 def appoint(*custodians, quorum=2):
     """After desks.found(): makes these the custodians, and gives each a folder. Returns them."""
+    present = {entry['fingerprint'] for entry in roster().get('custodians', [])}
+    change('add', *(custodian.reply() for custodian in custodians if custodian.fingerprint not in present))
     change('custodians', '--quorum', str(quorum), keyring('custodians.asc', *custodians))
     for custodian in custodians:
         custodian.join()
     return custodians
+
+
+def unsign(custodian):
+    """Gives them a new recovery key without a signature, as an administrator of an earlier release could."""
+    request = f'unsigned-{roster()["serial"]}.json'
+    custodian.does('team', 'custodians', '--renew', '--out', request)
+    file = json.loads(read(request))
+    next(each for each in file['next']['roster']['custodians']
+         if each['fingerprint'] == custodian.fingerprint).pop('signature')
+    file['next'] = desks.signed(file['next']['roster'], 'ann', 'ben')
+    pleiad('team', 'apply', write(request, json.dumps(file)))
 
 
 def three():

@@ -57,3 +57,12 @@ def stop_agents():
     for home in homes:
         subprocess.run(['gpgconf', '--homedir', home, '--kill', 'gpg-agent'])
         subprocess.run(['gpgconf', '--homedir', home, '--remove-socketdir'], capture_output=True)
+
+
+def custodians_replies(team, *names):
+    """Each of these people gets a GnuPG, and answers a Reference's invitation as a custodian. Returns the files."""
+    invitation = write('invitation.json', team.does('ann', 'team', 'invite'))
+    for name in names:
+        team.does(name.lower(), 'join', invitation, '--no-passphrase', '--custodian', '--out', name.lower() + '.reply',
+                  env={'GNUPGHOME': Holder(name).home})
+    return [name.lower() + '.reply' for name in names]

@@ -567,7 +567,8 @@ static const char *first_question(const struct constellation *c)
     if (!c->team.team || c->appoints_custodians || tool_roster_field(&c->team, "custodians").n)
         return unverified ? "Is this the measurement of the build that you trust?" : NULL;
     tool_note(c->t, "the team has no custodians, so updating two hosts at once can destroy every "
-                    "key, and there can be no backup; appoint them with `pleiad team custodians`");
+                    "key, and there can be no backup; have each reply to an invitation "
+                    "with `pleiad join --custodian`, and give the replies to `pleiad team add`");
     return unverified ? "Is this the measurement of the build that you trust, and do you accept "
                         "the risk of having no custodians?"
                       : "Go on without custodians?";

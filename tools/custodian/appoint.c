@@ -1,11 +1,7 @@
-/* Appointing custodians: pleiad team custodians, and its part in `team init` and `team show`. */
-#include "platform/input/input.h"
+/* pleiad team custodians, and their part in `team show`. */
 #include "platform/name.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
-
-#include <string.h>
-#include <unistd.h>
 
 enum { DEFAULT_QUORUM = 2 };
 
@@ -45,8 +41,8 @@ void tool_custodians_warn(const struct tool *t, const struct pl_team *team)
                   "--renew` at their own machine",
                   exposed, exposed >= quorum ? ", which is enough to read every key" : "");
     if (n && n == quorum)
-        tool_note(t, "if one custodian's key is lost, the others can recover nothing; add another "
-                     "with `pleiad team custodians`");
+        tool_note(t, "if one custodian's key is lost, the others can recover nothing; have "
+                     "another reply to an invitation with `pleiad join --custodian`");
 }
 
 /* ---- pleiad team custodians ------------------------------------------------------------------ */
@@ -105,84 +101,4 @@ int tool_custodians_set(struct tool *t)
     parts_await(&c.team);
     tool_custodians_warn(t, c.team.team);
     return tool_team_print(t, &c.team, false);
-}
-
-/* ---- pleiad team init ------------------------------------------------------------------------ */
-
-/* Gives the option the answer, unless that is empty. `answer` must outlive the command. */
-static int ask(struct tool *t, const char *option, char answer[static PATH_MAX], const char *text)
-{
-    fputs(text, stderr);
-    if (!fgets(answer, PATH_MAX, stdin))
-        return -1;
-    const struct pl_span line = pl_trimmed(pl_span_str(answer));
-    memmove(answer, line.p, line.n);
-    answer[line.n] = '\0';
-    return line.n ? tool_default(t, option, answer) : -1;
-}
-
-static int ask_at_terminal(struct tool *t)
-{
-    static char keyring[PATH_MAX], quorum[PATH_MAX];
-    const int code =
-        ask(t, "custodians", keyring,
-            "Custodians are people who can together open the vaults after a disaster. Without "
-            "them,\nupdating two hosts at once can destroy every key.\n"
-            "File with their OpenPGP certificates, from `gpg --export` (empty: decide later): ");
-    return code >= 0 || !*keyring || tool_text(t, "custodian-quorum")
-               ? code
-               : ask(t, "custodian-quorum", quorum, "How many of them must take part? [2] ");
-}
-
-/* With an invitation, the custodians reply to it instead. */
-static bool should_ask(const struct tool *t)
-{
-    return !tool_text(t, "custodians") && !tool_text(t, "invite") && !t->json &&
-           isatty(STDIN_FILENO) && isatty(STDERR_FILENO) && !pl_team_is_folder(tool_home_name(t));
-}
-
-int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
-{
-    const char *paths[TOOL_VALUES_MAX];
-    size_t n = 0;
-    int code = should_ask(t) ? ask_at_terminal(t) : -1;
-    for (; n < TOOL_VALUES_MAX && tool_nth(t, "custodians", (unsigned)n); n++)
-        paths[n] = tool_nth(t, "custodians", (unsigned)n);
-    if (code >= 0 || (!n && !tool_text(t, "custodian-quorum")))
-        return code;
-    if (!n)
-        return tool_usage(t, "--custodian-quorum goes with --custodians, or else with `pleiad team "
-                             "found`");
-    code = tool_pgp_open(out, t);
-    if (code < 0)
-        code = (*out)->read_keyrings(*out, paths, n);
-    if (code < 0)
-        code = (*out)->qualify(*out, NULL);
-    const uint64_t quorum = tool_number(t, "custodian-quorum", DEFAULT_QUORUM);
-    if (code < 0 && quorum > (*out)->n)
-        return tool_usage(t, "a quorum of %u needs that many custodians, and the keyring has %zu",
-                          (unsigned)quorum, (*out)->n);
-    return code;
-}
-
-struct pl_team_change tool_custodians_first(const struct tool *t, const struct tool_pgp *pgp)
-{
-    const unsigned quorum = (unsigned)tool_number(t, "custodian-quorum", DEFAULT_QUORUM);
-    return (struct pl_team_change){.custodian = pgp->who,
-                                   .custodians = pgp->n,
-                                   .custodian_quorum = quorum,
-                                   .openpgp = &pgp->openpgp};
-}
-
-int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp)
-{
-    const struct pl_team_change change = tool_custodians_first(t, pgp);
-    pl_err e = pl_team_change(team->team, &change);
-    if (e == PL_OK)
-        e = tool_team_commit_now(t, team);
-    if (e == PL_OK)
-        return -1;
-    const int code = pgp->fail(pgp, "custodians", e);
-    tool_note(t, "the team exists, without custodians; add them with `pleiad team custodians`");
-    return code;
 }

@@ -62,13 +62,6 @@ void tool_custodian_close(struct tool_custodian *c);
 /* ---- appoint.c ------------------------------------------------------------------------------- */
 
 int tool_custodians_set(struct tool *t); /* pleiad team custodians */
-/* For `pleiad team init`: reads the keyrings of --custodians, or of the answer at a terminal. *out
- * stays NULL if there are none. Call it before any other effect. */
-int tool_custodians_ask(struct tool_pgp **out, struct tool *t);
-/* The change that appoints them. */
-struct pl_team_change tool_custodians_first(const struct tool *t, const struct tool_pgp *pgp);
-/* Makes those the custodians of the new team. */
-int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp);
 /* Their part of `pleiad team show`: a table, and warnings. */
 PL_CHECKED pl_err tool_custodians_print(const struct tool *t, const struct pl_team *team);
 void tool_custodians_warn(const struct tool *t, const struct pl_team *team);

@@ -205,17 +205,31 @@ static pl_err make_key(struct dev *d, const char *name)
     return RUN(d, NULL, "pleiad", "identity", "new", "--no-passphrase", "--out", key);
 }
 
-static pl_err renew_recovery_keys(struct dev *d)
+/* A custodian's own folder is set up later, with everybody else's. */
+static pl_err reply_as_custodian(struct dev *d, unsigned i)
 {
-    char home[64];
-    pl_err e = PL_OK;
-    for (unsigned i = 1; e == PL_OK && i <= CUSTODIANS; i++) {
-        snprintf(home, sizeof(home), "GNUPGHOME=custodian%u/gnupg", i);
-        e = RUN(d, NULL, home, "pleiad", "team", "custodians", "--renew",
-                "--sign-with=ben/identity.pem");
-    }
+    char home[64], reply[64];
+    snprintf(home, sizeof(home), "GNUPGHOME=custodian%u/gnupg", i);
+    snprintf(reply, sizeof(reply), "replies/custodian%u.reply", i);
+    PL_TRY(tool_dev_remove(d, "replies/folder"));
+    return RUN(d, NULL, home, "pleiad", "join", "replies/invitation.json", "--no-passphrase",
+               "--custodian", "--dir=replies/folder", "--out", reply);
+}
+
+static pl_err add_custodians(struct dev *d)
+{
+    static_assert(CUSTODIANS == 3);
+    PL_TRY(tool_dev_remove(d, "replies"));
+    PL_TRY(tool_dev_folder(d, "replies"));
+    pl_err e = RUN(d, "replies/invitation.json", "pleiad", "team", "invite");
+    for (unsigned i = 1; e == PL_OK && i <= CUSTODIANS; i++)
+        e = reply_as_custodian(d, i);
     tool_dev_team_stop(d);
-    return e;
+    PL_TRY(e);
+    PL_TRY(RUN(d, NULL, "pleiad", "team", "add", "replies/custodian1.reply",
+               "replies/custodian2.reply", "replies/custodian3.reply",
+               "--sign-with=ben/identity.pem"));
+    return tool_dev_remove(d, "replies");
 }
 
 static pl_err found(struct dev *d)
@@ -225,10 +239,10 @@ static pl_err found(struct dev *d)
         PL_TRY(make_key(d, "cy"));
         PL_TRY(RUN(d, NULL, "pleiad", "team", "init", "ann", "--name=acme", "--no-passphrase",
                    "--admin=ben=ben/identity.pem.pub", "--admin=cy=cy/identity.pem.pub",
-                   "--quorum=2", "--custodians=custodians.asc", "--custodian-quorum=2"));
+                   "--quorum=2"));
     }
     d->team = true;
-    return renew_recovery_keys(d);
+    return add_custodians(d);
 }
 
 int tool_dev_team_found(struct dev *d)

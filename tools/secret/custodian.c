@@ -8,7 +8,7 @@
 
 enum { NAME_SIZE = PL_PGP_NAME_MAX, SIGNATURE_MAX = 16 * 1024 };
 
-#define REPLACE_REVOKED "create a new OpenPGP key, and have an administrator list it in place of this one with `pleiad team custodians`"
+#define REPLACE_REVOKED "create a new OpenPGP key, reply to an invitation with `pleiad join --custodian`, and have an administrator add that and remove this one"
 
 struct session {
     struct tool_pgp pgp; /* first, so that one pointer serves for both */

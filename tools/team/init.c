@@ -1,7 +1,6 @@
 /* pleiad team init. */
 #include "private/cleanup.h"
 #include "tools/constellation/vault_list.h"
-#include "tools/custodian/custodian.h"
 #include "tools/team/adopt.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
@@ -49,7 +48,7 @@ static int add_admin(struct founders *f, struct tool *t, const char *argument)
     return -1;
 }
 
-static int read_founders(struct founders *f, struct tool *t, const struct tool_pgp *custodians)
+static int read_founders(struct founders *f, struct tool *t)
 {
     for (const char *argument; (argument = tool_nth(t, "admin", f->n));) {
         const int code = add_admin(f, t, argument);
@@ -57,8 +56,7 @@ static int read_founders(struct founders *f, struct tool *t, const struct tool_p
             return code;
     }
     f->admins = f->n + 1;
-    struct pl_team_change rest =
-        custodians ? tool_custodians_first(t, custodians) : (struct pl_team_change){};
+    struct pl_team_change rest = {};
     rest.quorum = (unsigned)tool_number(t, "quorum", f->n ? DEFAULT_QUORUM : 1);
     if (rest.quorum > f->n + 1)
         return tool_usage(
@@ -69,13 +67,11 @@ static int read_founders(struct founders *f, struct tool *t, const struct tool_p
     return -1;
 }
 
-static int present_new(struct tool *t, const struct founders *others, struct tool_pgp *custodians)
+static int present_new(struct tool *t, const struct founders *others)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     const char *invitation = tool_text(t, "invite");
     int code = tool_team_begin(t, &team);
-    if (code < 0 && custodians && !pl_custodian_quorum(team.team))
-        code = tool_custodians_found(t, &team, custodians);
     if (code < 0)
         code = tool_hosts_keep(t, &team.h, &others->hosts);
     if (code < 0 && invitation)
@@ -125,8 +121,7 @@ static bool is_repetition(const struct tool *t, const struct tool_home *h,
            pl_team_request(team.team, NULL, &request) == PL_OK && !request;
 }
 
-static int create(struct tool *t, const struct tool_home *h, const struct founders *others,
-                  struct tool_pgp *custodians)
+static int create(struct tool *t, const struct tool_home *h, const struct founders *others)
 {
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_spec spec = {.name = team_name(t),
@@ -144,11 +139,11 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
         return code;
     const pl_err e = pl_team_create(h->dir, &spec);
     if (e != PL_OK)
-        return custodians ? custodians->fail(custodians, h->dir, e) : tool_use_fail(t, h->dir, e);
-    return adopts ? adopt(t, h) : present_new(t, others, custodians);
+        return tool_use_fail(t, h->dir, e);
+    return adopts ? adopt(t, h) : present_new(t, others);
 }
 
-static int found(struct tool *t, const struct founders *others, struct tool_pgp *custodians)
+static int found(struct tool *t, const struct founders *others)
 {
     struct tool_home h;
     const pl_err e = tool_home(&h, t, true);
@@ -158,21 +153,18 @@ static int found(struct tool *t, const struct founders *others, struct tool_pgp 
     if (adopts && exists)
         return adopt(t, &h);
     if (exists && others->hosts.n && is_repetition(t, &h, others))
-        return present_new(t, others, custodians);
+        return present_new(t, others);
     if (exists || (!adopts && tool_has_owner_key(&h)))
         return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
                               exists ? "a team already"
                                      : "a sole owner, whose vaults and keys --adopt takes over");
-    return create(t, &h, others, custodians);
+    return create(t, &h, others);
 }
 
 int tool_team_init(struct tool *t)
 {
-    struct tool_pgp *custodians PL_CLEANUP(tool_pgp_close) = NULL;
     struct founders others = {0};
     const bool adopts = tool_flag(t, "adopt");
-    if (adopts && (tool_text(t, "custodians") || tool_text(t, "custodian-quorum")))
-        return tool_usage(t, "after --adopt, add the custodians with `pleiad team custodians`");
     if (adopts && tool_text(t, "admin"))
         return tool_usage(t, "after --adopt, add the administrators with `pleiad team add`");
     if (adopts && tool_text(t, "hosts"))
@@ -180,9 +172,7 @@ int tool_team_init(struct tool *t)
     if (tool_text(t, "invite") && !tool_text(t, "hosts"))
         return tool_usage(t, "--invite needs --hosts, so that those who join find the vaults");
     int code = tool_hosts_given(&others.hosts, t);
-    if (code < 0 && !adopts)
-        code = tool_custodians_ask(&custodians, t);
     if (code < 0)
-        code = read_founders(&others, t, custodians);
-    return code >= 0 ? code : found(t, &others, custodians);
+        code = read_founders(&others, t);
+    return code >= 0 ? code : found(t, &others);
 }

@@ -76,7 +76,7 @@ const suspension = ({ member, by, date: when }) => notice('bad',
 /** @param {Roster} roster */
 const custodians = ({ custodians: all = [], custodian_quorum: quorum }) => [el('h2', 'section', 'Custodians'),
   el('p', 'faint', all.length ? `Any ${quorum} of these ${all.length} can open the vaults and their backups.`
-    : ['The team has none, so nobody can open a backup. Appoint them with ', el('code', 'name', 'pleiad team custodians'), '.']),
+    : ['The team has none, so nobody can open a backup. Have each reply to an invitation with ', el('code', 'name', 'pleiad join --custodian'), '.']),
   all.length > 0 && el('section', 'card flush', table(['Name', 'Fingerprint', 'Key made by'], all.map(({ name, fingerprint, signature }) => [
     el('strong', '', name), el('code', '', fingerprint.replace(/.{4}(?=.)/g, '$& ')), signature ? 'The custodian' : 'An administrator'])))];
 

@@ -3,9 +3,6 @@
 import hashlib
 import hmac
 import json
-import os
-import pty
-import subprocess
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -34,27 +31,18 @@ def custodians(*args):
 
 
 def founding():
-    three = keyring('three.asc', dee, eli, fay)
     init = PLEIAD, 'team', 'init', 'ann', '--no-passphrase'
-    refused('a quorum above the number of custodians founds no team',
-            run(*init, '--custodians', three, '--custodian-quorum', '4'), 'keyring has 3')
-    refused('nor does a missing keyring', run(*init, '--custodians', 'none.asc'), 'none.asc', 'FILE_MISSING')
     refused("a member's name is a login name",
             run(PLEIAD, 'team', 'init', 'ผู้ดูแล', '--no-passphrase', '--dir', 'thai'), 'a-z')
-    ok('and nothing was written', not os.path.exists('.pleiad'))
-    done = run(*init, '--custodians', three)
-    ok('a team is founded with custodians', done.returncode == 0 and 'Any 2 of these 3' in done.stdout
-       and 'Fáy' in done.stdout and 'example.org' not in json.dumps(roster()), said(done))
-    ok('it says that an administrator could have kept their keys', 'enough to read every key' in done.stderr)
+    run(*init, '--hosts', '127.0.0.1:1').check_returncode()
+    refused("an administrator generates nobody's recovery key", custodians(keyring('three.asc', dee, eli, fay)),
+            dee.fingerprint, 'pleiad join --custodian')
+    done = run(PLEIAD, 'team', 'add', dee.reply(), eli.reply(), fay.reply())
+    shown = pleiad('team', 'show')
+    ok('their replies make them custodians', done.returncode == 0 and 'Any 2 of these 3' in shown
+       and 'Fáy' in shown and 'example.org' not in json.dumps(roster()) and 'could have' not in done.stderr, said(done))
     ok('gpg decrypts the seed of each, which gives the listed key',
        all(signing_key(seed_of(c)) == entries()[c.fingerprint]['signing_key'] for c in (dee, eli, fay)))
-    for folder, answers, expected in ('asked', f' {three} \n3\n', 'Any 3 of these 3'), ('later', '\n', 'roster  1 '):
-        ours, theirs = pty.openpty()
-        os.write(ours, answers.encode())
-        done = subprocess.run([*init, '--dir', folder], stdin=theirs, stderr=theirs, stdout=subprocess.PIPE, text=True,
-                              timeout=60)
-        ok(f'on a terminal it asks, and takes {answers!r}',
-           b'OpenPGP certificates' in os.read(ours, 4096) and expected in done.stdout, done.stdout)
 
 
 def guards():
@@ -80,10 +68,11 @@ def replacing():
     ok('the same custodians in another order and encoding change nothing',
        custodians(binary, windows).returncode == 0 and roster() == before)
     kept = entries()
-    done = custodians(keyring('next.asc', dee, eli, gus))
-    ok('the difference names who leaves, who joins and who could have the new key',
-       all(words in done.stderr for words in ('Remove the custodian', fay.fingerprint, f'Gus ({gus.fingerprint})',
-                                              "requester's desk")) and 'Dee' not in done.stderr, said(done))
+    refused('nor that of a further custodian', custodians(keyring('next.asc', dee, eli, gus)), gus.fingerprint)
+    pleiad('team', 'add', gus.reply())
+    done = custodians('next.asc')
+    ok('the difference names who leaves', 'Remove the custodian' in done.stderr and fay.fingerprint in done.stderr
+       and dee.fingerprint not in done.stderr, said(done))
     ok('those who stay keep their keys, under a new basis', roster()['new_basis']
        and set(entries()) == {c.fingerprint for c in (dee, eli, gus)}
        and all(entries()[c.fingerprint] == kept[c.fingerprint] for c in (dee, eli)))
@@ -116,8 +105,8 @@ def scripts():
     """Hindi, Thai, Persian with a non-joiner, a decomposed accent, and a character that reverses the text."""
     name = 'संरक्षक ผู้ดูแล علی\u200cرضا Zoe\u0308'
     fay.gpg('--utf8-strings', '--quick-add-uid', fay.fingerprint, name + '\u202e')
-    write('renamed.gpg', fay.gpg('--export-filter', 'keep-uid=uid !~ example', '--export').stdout)
-    done = custodians('next.asc', 'renamed.gpg')
+    fay.gpg('--utf8-strings', '--quick-set-primary-uid', fay.fingerprint, name + '\u202e')
+    done = run(PLEIAD, 'team', 'add', fay.reply())
     ok('a name in any script is shown as it is written, apart from invisible characters',
        done.returncode == 0 and name.replace('\u200c', '?') + '?' in pleiad('team', 'show'), said(done))
     ok('and is escaped in the roster, and in the ASCII text that administrators sign', r'Add \u{938' in done.stderr

@@ -25,6 +25,7 @@ def replacing(dee, eli, fay):
 
     def replace(env):
         people = next(wanted)
+        desks.change('add', people[-1].reply())
         command = PLEIAD, 'team', 'custodians', keyring('next.asc', *people), '--sign-with', key_of('ben')
         killed, again = run(*command, env=env), run(*command)
         if again.returncode or {e['name'] for e in roster()['custodians']} != {person.name for person in people}:
@@ -34,6 +35,7 @@ def replacing(dee, eli, fay):
     until_it_ends('a replacement that is killed at its files', replace, CHANGES, 1)
     until_it_ends('one that is killed at its messages', replace, step=23)
     ok('each repetition finished it', not failures, *failures[:2])
+    desks.change('add', fay.reply())
     desks.change('custodians', 'custodians.asc')
     ok('the parts are current', until(lambda: {v['parts'] for v in status()} == {'current'}), status())
     for custodian in dee, eli, fay:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness import pgp_packets as p
 from harness.custodians import (PLEIAD, Custodian, appoint, desks, end, ok, play, pleiad, read, refused, run, said,
-                                sign, write)
+                                unsign, sign, write)
 from harness.gnupg import Home
 from harness.pgp_packets import Owner, foreign_signature, new_key, packet
 from surprises import recover, surprise
@@ -208,16 +208,6 @@ def in_turn(*steps):
     return done
 
 
-def found_team(cert):
-    folder = new_file()
-    return run(PLEIAD, 'team', 'init', 'ann', '--no-passphrase', '--dir', folder, '--custodians',
-               new_file(cert + colleague.cert)), folder
-
-
-def enrol(cert):
-    return found_team(cert)[0]
-
-
 def replace_custodians(cert):
     return run(PLEIAD, 'team', 'custodians', new_file(cert + colleague.cert), '--quorum', '2', '--out', new_file())
 
@@ -236,8 +226,8 @@ def verify_with_file(keyring):
     return sign_request('without-certificate.json', '--custodians', new_file(keyring))
 
 
-def renew(custodian):
-    request = new_file()
+def renew(custodian, request=None):
+    request = request or new_file()
     return in_turn(lambda: custodian.at('team', 'custodians', '--renew', '--out', request),
                    lambda: sign_request(request))
 
@@ -256,19 +246,15 @@ def check(reader, change, done, refusal=None):
     ok(f'{reader.__name__} {"refuses" if refusal else "accepts"} {change}', passed, done.returncode, said(done))
 
 
-def recipients(folder):
-    entries = json.loads(pleiad('team', 'show', '--json', '--dir', folder))['roster']['custodians']
+def recipients(request):
+    entries = json.loads(read(request))['next']['roster']['custodians']
     sealed = next(entry['sealed'] for entry in entries if entry['fingerprint'] == dee.fingerprint)
     return re.findall(rb'ENC_TO (\w+)', dee.gpg('--status-fd', '1', '--list-only', '--decrypt',
                                                 data=desks.unb64u(sealed)).stdout)
 
 
 def files():
-    expected = recipients('.pleiad')
     for change, cert in harmless().items():
-        done, folder = found_team(cert)
-        check(enrol, change, done)
-        ok("and encrypts to Dee's subkey alone", not done.returncode and recipients(folder) == expected != [])
         for reader in replace_custodians, verify_with_file:
             check(reader, change, reader(cert))
         check(make_bundle, change, make_bundle(cert), 'the limit is 4194304 bytes' if len(cert) > 4 << 20 else None)
@@ -279,11 +265,10 @@ def files():
             *((change, cert, 'Newton: .* is unsupported') for change, cert in unsupported().items()),
             *((name, dee.gpg('--dearmor', data=STORED[name]).stdout, why) for name, why in ENROLMENT.items())]
     for change, cert, refusal in rows:
-        for reader in enrol, replace_custodians, make_bundle:
-            check(reader, change, reader(cert), refusal)
+        check(make_bundle, change, make_bundle(cert), refusal)
+        check(replace_custodians, change, replace_custodians(cert), refusal or 'is not a custodian yet')
     for change, (cert, why) in only_expired().items():
-        for reader in enrol, make_bundle:
-            check(reader, change, reader(cert), 'Dee.*' + why)
+        check(make_bundle, change, make_bundle(cert), 'Dee.*' + why)
         done = replace_custodians(cert)
         check(replace_custodians, change, done)
         ok('and warns of it', re.search('a key of Dee.* has expired', said(done)), said(done))
@@ -341,6 +326,8 @@ def set_up(*others):
     appoint(dee, eli, fay, *others, quorum=3)
     dee.does('team', 'custodians', '--renew', '--out', 'renewal.json')
     pleiad('team', 'apply', sign('renewal.json'))
+    eli.join()
+    unsign(eli)
     for custodian in dee, eli, fay, *others:
         custodian.join()
     desks.does('ben', 'join', write('ben-invitation.json', pleiad('team', 'invite')))
@@ -388,7 +375,11 @@ def test():
         ok(f'GnuPG has kept {change}', len(computers[change].gpg('--export').stdout) > size)
     run('gpgconf', '--kill', 'gpg-agent', env=computers['an ML-KEM subkey of version 4'].env).check_returncode()
     for change, custodian in computers.items():
-        for reader in renew, reply, drill:
+        request = new_file()
+        check(renew, change, renew(custodian, request))
+        if custodian.fingerprint == dee.fingerprint:
+            ok("and encrypts to Dee's subkey alone", recipients(request) == recipients('renewal.json') != [])
+        for reader in reply, drill:
             check(reader, change, reader(custodian))
     revoked = computer(dee, own.secret, own.sign(p.REVOCATION))
     expired = computer(dee, own.secret, own.certificate(own.certify(p.EXPIRED)))

@@ -1,12 +1,19 @@
 #!/usr/bin/python3
 """All four vaults are updated by surprise, and two of three custodians open them."""
-from harness.custodians import end, ok, play, pleiad, refused, said, sign
+from harness.custodians import end, ok, play, pleiad, refused, said, sign, unsign, until
 from surprises import drills, is_in_force, logged, received, recover, set_up, status, surprise, survived
 
 
 def test():
     dee, eli, fay = set_up()
     ids = [v['vault_id'] for v in status()]
+    unsign(fay)
+    for custodian in dee, eli, fay:
+        custodian.join()
+    shown = pleiad('status')
+    ok('the status names a custodian whose key has no signature', 'Fay: an administrator' in shown
+       and 'Dee' not in shown, shown)
+    until(lambda: {v['parts'] for v in status()} == {'current'})
     done = fay.at('constellation', 'drill')
     ok('a drill checks each vault, and says who generated the key', done.returncode == 0
        and done.stdout.count('intact and current') == 4 and 'could have kept it' in done.stderr, said(done))

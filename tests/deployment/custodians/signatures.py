@@ -6,8 +6,7 @@ import json
 import re
 import subprocess
 
-from harness.custodians import (PLEIAD, Custodian, desks, end, keyring, ok, play, pleiad, read, refused, roster, said,
-                                write)
+from harness.custodians import PLEIAD, Custodian, desks, end, keyring, ok, play, pleiad, read, refused, said, write
 from harness.agents import start
 
 dee, eli, forger = Custodian('Dee'), Custodian('Eli'), Custodian('Forger')
@@ -20,7 +19,8 @@ def sign(request, *options):
 def forged(genuine, certificate):
     """Dee's entry is signed with the forger's subkey."""
     request = copy.deepcopy(genuine)
-    entry = next(each for each in request['next']['roster']['custodians'] if each.pop('signature', None))
+    entry = next(each for each in request['next']['roster']['custodians'] if each['fingerprint'] == dee.fingerprint)
+    del entry['signature']
     text = f'pleiad-custodian-1\n{request["next"]["roster"]["team"]}\n{desks.canonical(entry)}\n'
     entry['signature'] = desks.b64u(forger.gpg('--detach-sign', data=text.encode()).stdout)
     request['policies'][0]['certificate'] = desks.b64u(certificate)
@@ -74,9 +74,9 @@ def console(genuine, false):
 
 def test():
     pleiad('identity', 'new', '--no-passphrase', '--out', 'ben.pem')
-    pleiad('team', 'init', 'ann', '--no-passphrase', '--admin', 'ben=ben.pem.pub',
-           '--custodians', keyring('custodians.asc', dee, eli))
-    ok('the first roster has the custodians', roster()['serial'] == 1 and len(roster()['custodians']) == 2)
+    pleiad('team', 'init', 'ann', '--no-passphrase', '--admin', 'ben=ben.pem.pub')
+    pleiad('team', 'add', dee.reply(), eli.reply(), '--sign-with', 'ben.pem')
+    keyring('custodians.asc', dee, eli)
     desks.does('ben', 'join', write('invitation.json', pleiad('team', 'invite')), '--identity', 'ben.pem')
     dee.join()
     dee.does('team', 'custodians', '--renew', '--out', 'renewal.json')
@@ -84,11 +84,6 @@ def test():
     false = forgeries(genuine)
     terminal(genuine, false)
     console(genuine, false)
-    dee.does('team', 'custodians', '--renew', '--dir', '.pleiad', '--sign-with', 'ben.pem')
-    pleiad('dev', 'up', '--sign-with', 'ben.pem')
-    status = pleiad('status')
-    ok('status names the custodian who has not renewed', 'Eli: an administrator' in status and 'Dee' not in status,
-       status)
 
 
 play(test, end)

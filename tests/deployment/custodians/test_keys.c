@@ -8,7 +8,8 @@
 #define FINGERPRINT "0123456789012345678901234567890123456789"
 
 static struct pl_app app;
-static struct pl_api_team_custodian entry[2], before; /* the second has renewed their key */
+static struct pl_api_team_custodian entry[2], earlier[2]; /* the second has renewed their key */
+#define before earlier[1]
 static struct pl_roster current, next, *chain[] = {&current, &next};
 static struct pl_vault_list list = {.chain = {chain, 2, 2}};
 static struct pl_anchor anchor = {.list = &list};
@@ -56,14 +57,15 @@ static void begin(void)
         CHECK_OK(pl_crypto_new(&app.crypto));
     for (size_t i = 0; i < 2 && !text[i].n; i++) {
         text[i] = pl_wr_heap(8192);
-        CHECK_OK(pl_custodian_generate(
-            &text[i], &team, (struct pl_custodian_name){"Ada", FINGERPRINT}, &openpgp, true));
+        CHECK_OK(pl_custodian_generate(&text[i], &team,
+                                       (struct pl_custodian_name){"Ada", FINGERPRINT}, &openpgp));
         CHECK_OK(pl_parse(&memory[i], PL_API_team_custodian, &made[i], pl_wr_span(&text[i])));
     }
     before = made[0];
-    entry[0] = (struct pl_api_team_custodian){.name = "Bo", .fingerprint = "B", .key = {9}};
+    earlier[0] = entry[0] =
+        (struct pl_api_team_custodian){.name = "Bo", .fingerprint = "B", .key = {9}};
     entry[1] = made[1];
-    current = (struct pl_roster){.m = {.serial = 2, .custodians = {&before, 1}}};
+    current = (struct pl_roster){.m = {.serial = 2, .custodians = {earlier, 2}}};
     next = (struct pl_roster){.m = {.serial = 3, .custodians = {entry, 2}}};
 }
 
@@ -85,6 +87,14 @@ TEST(a_signer_verifies_each_new_signature_of_a_custodian)
     CHECK_ERR(pl_custodian_verify(&team, &entry[1], &openpgp), CUSTODIAN_SIGNATURE);
     REVIEW(CUSTODIAN_SIGNATURE, "keyring", next.team[31] = 1);
     REVIEW(CUSTODIAN_SIGNATURE, "keyring", entry[1].name = "Eve", before = entry[1]);
+}
+
+TEST(only_an_unchanged_entry_needs_no_signature)
+{
+    REVIEW(OK, "keyring", entry[0].key[0] = 9);
+    REVIEW(TEAM_CHANGE, "keyring", entry[0].key[31] ^= 1);
+    REVIEW(TEAM_CHANGE, "keyring", entry[0].fingerprint = "C");
+    REVIEW(TEAM_CHANGE, "keyring", entry[1].has_signature = false);
 }
 
 TEST(only_an_unchanged_entry_needs_no_certificate)

@@ -10,7 +10,7 @@ import os
 os.environ['VAULTD'] = os.path.abspath(os.environ['VAULTD'])
 from harness.reference import AGENTS, ANCHOR, HOME, Reference, end, ok, play, policy, said, write  # noqa: E402
 from harness.application import HELLO, Application  # noqa: E402
-from harness.gnupg import Holder, keyring, stop_agents  # noqa: E402
+from harness.gnupg import custodians_replies, stop_agents  # noqa: E402
 from harness.tpm_host import Host, Machine  # noqa: E402
 from harness.maintainer import Service, eventually, is_safe  # noqa: E402
 
@@ -22,8 +22,8 @@ class Production(Reference):
             self.folders[who] = who
             self.does(who, 'identity', 'new', '--no-passphrase', '--out', who + '/identity.pem')
         self.does('ann', 'team', 'init', 'ann', '--no-passphrase', '--quorum=2', '--admin=ben=ben/identity.pem.pub',
-                  '--admin=cy=cy/identity.pem.pub', '--custodian-quorum=2',
-                  '--custodians', keyring('custodians.asc', *map(Holder, ('Dee', 'Eli', 'Fay'))))
+                  '--admin=cy=cy/identity.pem.pub')
+        self.does('ann', 'team', 'add', *custodians_replies(self, 'Dee', 'Eli', 'Fay'), *self.quorum())
         self.hosts = [Host(self.new_name('host')) for _ in range(4)]
         self.does('ann', 'constellation', 'add', '--yes', *(host.address for host in self.hosts), *self.quorum())
         keys = {who: f'{who}={self.join(who)}' for who in ('ben', 'cy', 'maintainer', *AGENTS)}

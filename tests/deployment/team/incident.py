@@ -9,7 +9,7 @@ import re
 import sys
 from typing import Callable, NamedTuple
 
-from harness.gnupg import Holder, keyring, stop_agents
+from harness.gnupg import custodians_replies, stop_agents
 from harness.listed_app import ListedApp
 from harness.reference import CUSTODIANS, Reference, end, ok, play, policy, read, run, write
 from harness.waiting import approve, ask
@@ -118,8 +118,8 @@ def team_rows():
             by_deceit('team', 'set', '--replicas', '1'), 'ROSTER .*1 replicas',
             with_quorum('team', 'set', '--replicas', '3'), lambda: shown()['roster']['replicas']),
         'Changed the custodians': Row(
-            by_deceit('team', 'custodians', write('right.asc', certificates), keyring('more.asc', Holder('Mal'))),
-            'ROSTER .*Add Mal .*CUSTODIAN', with_quorum('team', 'custodians', 'right.asc'),
+            lambda: by_deceit('team', 'add', *custodians_replies(team, 'Mal'))(),
+            'ROSTER .*Add Mal .*CUSTODIAN', with_quorum('team', 'custodians', write('right.asc', certificates)),
             lambda: sorted(each['name'] for each in shown()['roster']['custodians'])),
         'Added a vault': None,
         'Resumed a member': Row(

@@ -75,8 +75,9 @@ class Hosts:
     def set_up(self, custodians):
         """tests/deployment/hosts/founding.py follows the guide's set-up. Here the custodians are other people."""
         must('for who in ben cy; do pleiad identity new --out $who.pem; done;'
-             'pleiad team init ann --admin ben=ben.pem.pub --admin cy=cy.pem.pub --custodians custodians.asc;'
-             'pleiad constellation add host1 host2 host3 host4 --ssh --out vaults.json;'
+             'pleiad team init ann --admin ben=ben.pem.pub --admin cy=cy.pem.pub')
+        self.team.does('ann', 'team', 'add', *(custodian.reply() for custodian in custodians), '--sign-with', 'ben.pem')
+        must('pleiad constellation add host1 host2 host3 host4 --ssh --out vaults.json;'
              'pleiad team invite > invitation.json')
         self.team.does('ben', 'join', 'invitation.json', '--identity', 'ben.pem')
         self.team.does('ben', 'approve', 'vaults.json', '--yes')
@@ -85,7 +86,6 @@ class Hosts:
         self.team.does('cy', 'join', 'invitation.json', '--identity', 'cy.pem')
         for custodian in custodians:
             custodian.join()
-            custodian.renew()
         must(re.search('`(ssh test-host pleiad tpm key.*)`', guides())[1])
         must("echo 'a secret' > secret; pleiad key split --name db -k 2 -n 4 < secret;"
              'pleiad key create --type ed25519 --name release; pleiad team anchor > first-anchor.json')

@@ -19,8 +19,9 @@ def replace(count):
 
 class Simulator:
     def set_up(self, custodians):
-        pleiad('team', 'init', 'ann', '--no-passphrase', '--custodians', 'custodians.asc', '--custodian-quorum', '2')
+        pleiad('team', 'init', 'ann', '--no-passphrase')
         pleiad('dev', 'up', '--witnesses')
+        pleiad('team', 'add', *(custodian.reply() for custodian in custodians))
         write('invitation.json', pleiad('team', 'invite'))
         pleiad('team', 'add', '--role', 'admin', '--quorum', '1', join('ben'), join('cy'))
         for custodian in custodians:
