@@ -118,10 +118,12 @@ static pl_err settle(struct editor *ed, struct pl_proposal *p)
         PL_TRY(pl_entropy(id, sizeof(id)));
         return ed->done ? PL_OK : store(ed, p, (struct pl_span){0}, id);
     }
-    ed->done = p->cell->committed && pl_ballot_compare(now->ballot, ed->last) >= 0;
+    const bool is_foreign = strcmp(now->policy, p->writer->name) != 0;
+    ed->done = p->cell->committed && pl_ballot_compare(now->ballot, ed->last) >= 0 &&
+               (is_foreign || pl_is_write_quorum(p->cell->holders, p->reg->n));
     if (ed->done)
         return PL_OK;
-    if (strcmp(now->policy, p->writer->name) != 0)
+    if (is_foreign)
         return rewrite_foreign(p);
     PL_TRY(pl_proposal_accept(p, now));
     ed->done = p->round != 0;

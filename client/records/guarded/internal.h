@@ -42,6 +42,13 @@ struct pl_span pl_guarded_stored(const struct pl_value *v);
 
 /* ---- poll.c: single rounds ------------------------------------------------------------------- */
 
+/* Whether these vaults may acknowledge a write. With more than three in all, every majority then
+ * includes two of them, so one faulty vault cannot hide the write. */
+static inline bool pl_is_write_quorum(uint64_t vaults, size_t of)
+{
+    return of <= 3 ? pl_is_majority(vaults, of) : 2 * pl_count_bits(vaults) >= of + 2;
+}
+
 /* One attempt at a record. Set the first part, and zero the rest. */
 struct pl_proposal {
     const struct pl_register *reg;

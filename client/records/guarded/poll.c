@@ -327,16 +327,28 @@ static struct verdict judge(const struct pl_poll *v)
     return d.newest || !v->unproven ? d : judge_among(v, credible(v, among));
 }
 
+/* A majority is enough for a read or a copy. */
+static bool suffice_for_write(const struct pl_poll *v, uint64_t vaults)
+{
+    return !v->p->writer || pl_is_write_quorum(vaults, v->n);
+}
+
+static bool is_accepted(const struct pl_poll *v)
+{
+    return pl_sets_covered(v->p->reg, pl_wr_span(&v->p->sets), v->granted) &&
+           suffice_for_write(v, v->granted);
+}
+
 static enum pl_patience hear(struct pl_asked *x, size_t i)
 {
     struct pl_poll *v = (struct pl_poll *)(void *)x;
     const struct pl_proposal *p = v->p;
     v->error[i] = take_answer(v, i);
     bool done, retries = v->answered != v->granted;
-    if (p->thorough || !pl_is_majority(v->answered, v->n))
+    if (p->thorough || !pl_is_majority(v->answered, v->n) || !suffice_for_write(v, v->answered))
         return PL_WAIT_FULLY;
     if (x->op == PL_REGISTER_ACCEPT) {
-        done = pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted);
+        done = is_accepted(v);
     } else {
         const struct verdict d = judge(v);
         done = x->op == PL_REGISTER_READ ? d.committed : d.newest;
@@ -390,6 +402,8 @@ static pl_err too_few(struct pl_poll *v)
     for (size_t i = 0; i < v->n; i++)
         if (v->unproven >> i & 1)
             v->error[i] = PL_FAIL(RECORD_ALTERED);
+    if (pl_is_majority(v->answered, v->n) && !suffice_for_write(v, v->answered))
+        return pl_register_too_few(v->p->reg, v->error, v->answered, "one more for a write");
     return pl_register_no_majority(v->p->reg, v->error, v->answered);
 }
 
@@ -507,6 +521,8 @@ pl_err pl_proposal_end_prepare(struct pl_proposal *p)
     if (!d.newest && !(p->reg->accept_loss && d.among == pl_first_vaults(v->n)))
         return v->answered != v->granted && pl_is_majority(v->answered, v->n) ? PL_OK
                                                                               : undecided(v, &d);
+    if (!suffice_for_write(v, v->answered))
+        return too_few(v);
     adopt(p->cell, v, &d);
     PL_TRY(plan_accept(p, v, &d));
     p->round = v->round;
@@ -566,7 +582,7 @@ pl_err pl_proposal_begin_accept(struct pl_proposal *p, const struct pl_value *v)
 pl_err pl_proposal_end_accept(struct pl_proposal *p)
 {
     struct pl_poll *v = p->poll;
-    if (!pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted))
+    if (!is_accepted(v))
         return v->answered != v->granted ? PL_OK : too_few(v);
     const struct pl_api_record_slot sent = {
         .serial = p->reg->by.serial, .round = v->round, .value = pl_wr_span(&v->sent)};
