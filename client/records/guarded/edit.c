@@ -5,8 +5,6 @@
  * attempt that is not among them is ruled out by committing any value under a higher ballot. */
 #include "client/records/guarded/internal.h"
 #include "client/records/kinds/kv_label.h"
-#include "client/vault_list/team.h"
-#include "policy/team/annex.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -43,11 +41,6 @@ static bool may_be_forgotten(const struct editor *ed, const struct pl_changes *c
 {
     return ed->first.serial && (c->count >= ed->count + PL_CHANGES_KEPT ||
                                 pl_ballot_compare(c->dropped, ed->first) >= 0);
-}
-
-bool pl_guarded_takes_locks(const struct pl_register *reg)
-{
-    return reg->anchor && pl_roster_is_upgraded(pl_anchor_roster(reg->anchor));
 }
 
 static void describe_locks(struct pl_value *next, const struct pl_edit *edit,

@@ -10,6 +10,8 @@
  * MAC then has the ciphertext's last 32 bytes in place of the digest, so that it stays valid in a
  * value from a vault's log, whose passes are blank. */
 #include "client/records/guarded/internal.h"
+#include "client/vault_list/team.h"
+#include "policy/team/annex.h"
 
 #include <string.h>
 
@@ -71,6 +73,11 @@ static pl_err mac_of(uint8_t out[static PL_GUARDED_MAC], struct pl_crypto *c,
     pl_vote_write(&text, &vote);
     PL_TRY(pl_wr_end(&text));
     return pl_hmac(c, out, PL_ARR(keys->mac), (struct pl_span[]){pl_wr_span(&text)}, 1);
+}
+
+bool pl_guarded_takes_locks(const struct pl_register *reg)
+{
+    return reg->anchor && pl_roster_is_upgraded(pl_anchor_roster(reg->anchor));
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */

@@ -9,7 +9,7 @@ endforeach
 test('vault_rules', executable('vault_rules', 'team_world.c', 'backups.c', 'listed.c',
   'customers.c', 'customer_policy.c',
   'customer_world.c', 'data_owners.c', 'generations.c', 'hold_exchange.c',
-  'holds.c', 'lagging.c', 'members.c', 'numbered.c',
+  'holds.c', 'kv_locks.c', 'lagging.c', 'members.c', 'numbered.c',
   'parcels.c', 'quotas.c', 'rebuild.c', 'records.c', 'requests.c', 'roles.c', 'unlock.c',
   'waiting.c', 'daemon_world.c', 'daemon_archive.c', 'daemon_delivery.c', 'daemon_generations.c', 'daemon_parts.c',
   'daemon_rounds.c', 'daemon_routes.c',
