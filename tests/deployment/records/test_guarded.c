@@ -120,19 +120,21 @@ TEST(a_read_takes_one_round_and_a_write_two)
     end();
 }
 
+static uint64_t first_vaults(size_t n) { return (UINT64_C(1) << n) - 1; }
+
 TEST(a_write_shares_two_vaults_with_every_majority)
 {
     static const unsigned needed[] = {[3] = 2, [4] = 3, [5] = 4, [6] = 4, [7] = 5};
     for (size_t n = 3; n <= 7; n++) {
-        world_begin(pl_first_vaults(n));
+        world_begin(first_vaults(n));
         learn_roster();
         cell = (struct pl_cell){.name = "x"};
         CHECK_OK(fill(&(struct pl_filled){}, &admin, PL_FOUND_NOW));
-        only_up(pl_first_vaults(needed[n]));
+        only_up(first_vaults(needed[n]));
         CHECK_OK(put("one"));
-        only_up(pl_first_vaults(needed[n] - 1));
+        only_up(first_vaults(needed[n] - 1));
         CHECK_ERR(put("two"), RECORD_FEW);
-        only_up(pl_first_vaults(n / 2 + 1));
+        only_up(first_vaults(n / 2 + 1));
         CHECK(reads("one"));
         end();
     }

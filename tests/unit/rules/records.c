@@ -336,13 +336,13 @@ static void promise(enum vault_name vault, uint64_t round, struct pl_span value)
 {
     const struct pl_api_record_slot slot = {
         .serial = SERIAL, .round = round, .guarded = true, .has_value = true, .value = value};
-    const struct pl_api_record_page page = {.granted = true, .slots = {&slot, 1}};
+    const struct pl_api_record_page shown = {.granted = true, .slots = {&slot, 1}};
     struct pl_wr storage = row_buffer();
     SET(promises[vault].vault_id, ID_OF(vault));
-    CHECK_OK(pl_promise_sign(&promises[vault], &storage, w.c, &key_of[ADMIN], &call.m, &page));
+    CHECK_OK(pl_promise_sign(&promises[vault], &storage, w.c, &key_of[ADMIN], &call.m, &shown));
     struct pl_wr list = row_buffer();
-    CHECK_OK(pl_promise_list_add(&list, w.c, &(struct pl_api_record_request){0}, &page));
-    CHECK_OK(pl_promise_list_add(&list, w.c, &call.m, &page));
+    CHECK_OK(pl_promise_list_add(&list, w.c, &(struct pl_api_record_request){0}, &shown));
+    CHECK_OK(pl_promise_list_add(&list, w.c, &call.m, &shown));
     lists[vault].list = pl_wr_span(&list);
     SET(lists[vault].vault_id, ID_OF(vault));
     CHECK_OK(pl_promise_list_sign(&lists[vault], w.c, &key_of[ADMIN]));
