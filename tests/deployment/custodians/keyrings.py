@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness import pgp_packets as p
 from harness.custodians import (PLEIAD, Custodian, appoint, desks, end, ok, play, pleiad, read, refused, run, said,
-                                unsign, sign, write)
+                                sign, unsign, write)
 from harness.gnupg import Home
 from harness.pgp_packets import Owner, foreign_signature, new_key, packet
 from surprises import recover, surprise
@@ -326,8 +326,9 @@ def set_up(*others):
     appoint(dee, eli, fay, *others, quorum=3)
     dee.does('team', 'custodians', '--renew', '--out', 'renewal.json')
     pleiad('team', 'apply', sign('renewal.json'))
-    eli.join()
-    unsign(eli)
+    for custodian in eli, fay, *others:
+        custodian.join()
+        unsign(custodian)
     for custodian in dee, eli, fay, *others:
         custodian.join()
     desks.does('ben', 'join', write('ben-invitation.json', pleiad('team', 'invite')))
