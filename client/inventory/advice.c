@@ -307,8 +307,8 @@ static void advise_on_replaced_values(struct pl_health *h)
     static const char *const text[] = {
         [PL_API_REPLACED_FULL] =
             "the folder `replaced` beside the backups is full, so overwritten and destroyed KV "
-            "values are no longer kept; move its oldest files elsewhere, and then take a backup "
-            "into the folder of those backups",
+            "values stay only in older backups and the vaults' logs; move its oldest files "
+            "elsewhere, and then take a backup into the folder of those backups",
         [PL_API_REPLACED_FAILED] =
             "the last backup has not kept all overwritten and destroyed KV values; fix the cause "
             "that the maintainer's journal or the backup's command has named, and then take a "
