@@ -3,6 +3,7 @@
 
     incident.py first|last      when the quorum removes the thief
 """
+import base64
 import json
 import os
 import re
@@ -81,8 +82,9 @@ def min_version():
 
 def role_by_key(*folders):
     """The role of the member who has the key of one of these folders. A withdrawn key never returns."""
-    keys = [''.join(read(team.folder(who) + '/identity.pem.pub').splitlines()[1:-1]) for who in folders]
-    keys = [key.translate(str.maketrans('+/', '-_', '=')) for key in keys]
+    points = [base64.b64decode(read(team.folder(who) + '/identity.pem.pub').split()[1])[-65:] for who in folders]
+    return [member['role'] for member in shown()['roster']['members']
+            if base64.urlsafe_b64decode(member['key'] + '==')[-65:] in points]
     members = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['members']
     return [member['role'] for member in members if member.get('key') in keys]
 
