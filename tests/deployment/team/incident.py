@@ -85,8 +85,6 @@ def role_by_key(*folders):
     points = [base64.b64decode(read(team.folder(who) + '/identity.pem.pub').split()[1])[-65:] for who in folders]
     return [member['role'] for member in shown()['roster']['members']
             if base64.urlsafe_b64decode(member['key'] + '==')[-65:] in points]
-    members = json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['members']
-    return [member['role'] for member in members if member.get('key') in keys]
 
 
 def team_rows():
