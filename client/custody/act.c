@@ -2,6 +2,7 @@
 #include "client/admin/revocation.h"
 #include "client/change.h"
 #include "client/custody/fresh.h"
+#include "client/custody/shown.h"
 #include "client/custody/threshold.h"
 #include "client/hsm/verdict.h"
 #include "client/shares/rebuild.h"
@@ -49,8 +50,26 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     return pl_parse_answer(&r->memory, kind, out, r->round.answer[0]);
 }
 
+/* With the word of the vault that has taken its place, a team's source needs no approval to delete
+ * its copy. Without that word, the request is left to the key's policy. */
+static void show_successor(struct pl_jw *j, const struct pl_custody *c,
+                           const struct pl_copy *source)
+{
+    struct pl_shown shown PL_CLEANUP(pl_shown_free) = {};
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!pl_copy_stays(copy) || copy->state != PL_COPY_ACTIVE ||
+            memcmp(copy->handle, source->handle, sizeof(copy->handle)) != 0 ||
+            pl_shown_obtain(&shown, c, source, copy) != PL_OK ||
+            !pl_json_member(pl_json_member(shown.statement, "statement"), "active").n)
+            continue;
+        pl_jw_put_raw(j, "shown", shown.statement);
+        pl_jw_put_raw(j, "shown_by", shown.key_list);
+        return;
+    }
+}
+
 /* These do no harm when they are repeated, so only approvals need an idempotency key. */
-static pl_err change_state(struct pl_custody *c, struct pl_action a)
+static pl_err send_state(struct pl_custody *c, struct pl_action a, bool shows)
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
     struct reply r PL_CLEANUP(reply_free) = {.body = pl_wr_heap(PL_NET_REQUEST_MAX)};
@@ -59,6 +78,8 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     char path[16];
     PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
     pl_jw_open(&j, '{');
+    if (shows)
+        show_successor(&j, c, a.at);
     pl_jw_put_open(&j, "statements", '[');
     for (size_t i = 0; i < s.n; i++)
         pl_jw_raw(&j, s.carrier[i]);
@@ -76,6 +97,19 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     PL_TRY(e);
     a.at->pending = m.pending;
     return PL_OK;
+}
+
+/* A vault that refuses the successor's word is too old to pass the callers of a deleted source on
+ * to the other replicas. A sole owner's callers rely on that, so the hand-over leaves its copy. */
+static pl_err change_state(struct pl_custody *c, struct pl_action a)
+{
+    const struct pl_plan *p = &c->plan;
+    const bool is_hand_over = p->insists && (p->goals & PL_GOAL_MOVE);
+    if (a.kind != PL_DO_DELETE || a.at->state != PL_COPY_HANDED_OVER || a.at->condemned ||
+        !(p->of_team || is_hand_over))
+        return send_state(c, a, false);
+    const pl_err e = send_state(c, a, true);
+    return e == PL_OK || !p->of_team ? e : send_state(c, a, false);
 }
 
 static const struct pl_copy *find_newer_holder(const struct pl_custody *c, uint64_t version)

@@ -170,6 +170,17 @@ pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e)
     return freeze(&g, e);
 }
 
+pl_err pl_generation_delete(struct pl_run *run, const struct pl_health_entry *e)
+{
+    struct pl_custody g PL_CLEANUP(pl_custody_close) = {};
+    PL_TRY(survey(&g, run, e));
+    PL_TRY(perform_where(&g, PL_DO_DELETE, pl_copy_is_live));
+    PL_EACH_COPY(copy, &g.plan)
+        if (pl_copy_is_live(copy))
+            return missed(e, copy, "only the quorum deletes it, with `pleiad key delete`");
+    return PL_OK;
+}
+
 /* The quorum's approvals name one generation. Whoever deletes old shares may not mean to lose the
  * secret, so later ones are only frozen. Vaults destroy deleted shares by themselves. */
 static pl_err remove_shares(struct pl_custody *g, const struct pl_health_entry *e,

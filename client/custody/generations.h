@@ -24,6 +24,8 @@ PL_CHECKED pl_err pl_generations_require_removable(struct pl_custody *c);
 bool pl_generation_is_absent(const struct pl_custody *c, const char *path);
 /* Freezes the shares of one tracked item. KEYS_SOME names a vault that did not. */
 PL_CHECKED pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e);
+/* Deletes those that their application has frozen, and fails likewise. */
+PL_CHECKED pl_err pl_generation_delete(struct pl_run *run, const struct pl_health_entry *e);
 /* After a change that has succeeded. Once its vaults are lost, nothing shows that a tracked item
  * was deleted, so this stops tracking it if they all confirm that now. Advice goes to *out. */
 void pl_generation_update_tracking(struct pl_warning *out, struct pl_custody *c,

@@ -187,6 +187,23 @@ static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, const 
     return PL_OK;
 }
 
+/* The plan deletes the source's copy once the descriptor names the target. If the key could not do
+ * without the target, that vault's word is not enough, and a later repair deletes the copy. */
+static void end_source_with_move(struct pl_custody *c, struct pl_copy *source)
+{
+    unsigned others = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        others += pl_copy_stays(copy) && pl_state_is_kept(copy->state) && !copy->pending &&
+                  !copy->differs && copy->version >= source->version;
+    if (others < c->plan.needed)
+        return;
+    c->plan.goals |= PL_GOAL_FORMERS;
+    PL_EACH_COPY(copy, &c->plan)
+        copy->spared = copy != source;
+    source->serves_blob =
+        c->stored.d.type == PL_KEY_AES256_GCM && pl_run_has_blob(c->run, source->vault_id);
+}
+
 static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
 {
     struct pl_copy *source = pl_custody_holder(c, m->o.from), *target;
@@ -210,6 +227,7 @@ static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct 
     if (!resumes && is_left_out(c, m))
         return PL_OK;
     PL_TRY(resumes ? PL_OK : start(c, pl_custody_holder(c, m->o.from), target));
+    end_source_with_move(c, pl_custody_holder(c, m->o.from));
     const pl_err e = pl_custody_settle(c);
     if (e != PL_OK || target->role != PL_ROLE_HOLDER)
         return explain_unmoved(c, e);

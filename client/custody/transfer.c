@@ -1,6 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/fresh.h"
+#include "client/custody/shown.h"
 #include "client/custody/parcels.h"
 #include "client/vault_list/team.h"
 
@@ -174,15 +175,13 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
 struct declaration {
     struct pl_span holder[DECLARED_MAX], gone[DECLARED_MAX];
     struct reply counted; /* `gone` may borrow from it */
-    struct reply challenge, frozen, identity;
+    struct pl_shown frozen;
 };
 
 static void declaration_free(struct declaration *d)
 {
     reply_free(&d->counted);
-    reply_free(&d->challenge);
-    reply_free(&d->frozen);
-    reply_free(&d->identity);
+    pl_shown_free(&d->frozen);
 }
 
 /* A copy that may still serve is declared gone only if the wanted state has given it up. */
@@ -214,23 +213,10 @@ static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
                           const struct pl_custody *c, const struct pl_copy *source,
                           const struct pl_copy *copy)
 {
-    const struct pl_replica *replica = &pl_location_of(c, copy)->replica;
-    const struct pl_replica vault = {.place = replica->place};
-    struct pl_api_identity identity;
-    struct pl_api_key key;
-    char query[sizeof("?frozen=") + PL_B64U_LEN(sizeof(key.challenge))] = "?frozen=";
-    PL_TRY(ask(&d->challenge, c, &pl_location_of(c, source)->replica, "?frozen",
-               (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->challenge.parsed, PL_API_key, &key, pl_result_span(d->challenge.result)));
-    pl_b64u(query + strlen(query), PL_ARR(key.challenge));
-    PL_TRY(ask(&d->frozen, c, replica, query, (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, pl_result_span(d->frozen.result)));
-    PL_TRY(ask(&d->identity, c, &vault, "/v1/identity", (struct pl_span){0}, false));
-    PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity,
-                    pl_result_span(d->identity.result)));
+    PL_TRY(pl_shown_obtain(&d->frozen, c, source, copy));
     m->has_shown = m->has_shown_by = true;
-    m->shown = key.statement;
-    m->shown_by = identity.key_list;
+    m->shown = d->frozen.statement;
+    m->shown_by = d->frozen.key_list;
     return PL_OK;
 }
 

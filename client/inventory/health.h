@@ -184,6 +184,7 @@ struct pl_health_entry {
     bool superseded;          /* and its own were frozen on request */
     bool replaced;            /* its own user has said that it uses other shares now */
     bool awaits_backup;       /* no backup has those later shares */
+    bool awaits_repair;       /* or they are not healthy */
     const char *repinner;     /* the member whose repair replaces the pin of an earlier share */
     bool partly_pinned;       /* its name has a pin, but not at every holder */
     bool restoring;           /* its name cannot be pinned yet; see records/kinds/transit.h */
@@ -506,6 +507,8 @@ static inline bool pl_entry_is_users(const struct pl_health_entry *e)
 }
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
+/* Whether its application has frozen these shares after a reshare, and the new ones are safe. */
+bool pl_entry_awaits_deletion(const struct pl_health_entry *e);
 /* Whether its record says that its first split is unfinished or discarded. One member can claim
  * that, so it only adds to the advice, and changes no verdict. */
 bool pl_entry_is_unfinished_split(const struct pl_health_entry *e);

@@ -32,7 +32,8 @@ static struct pl_tally count(const struct pl_health_entry *e, const struct assum
         t.hidden += pl_holder_is_hidden(c) && c->vault->error == PL_OK;
         t.deleted += c->is->state == PL_COPY_DELETED;
         t.active += c->is->state == PL_COPY_ACTIVE;
-        t.suspended += c->is->frozen_by == PL_FROZEN_ON_REQUEST;
+        t.suspended +=
+            c->is->frozen_by == PL_FROZEN_ON_REQUEST || c->is->frozen_by == PL_FROZEN_BY_RESHARE;
     }
     return t;
 }

@@ -345,6 +345,8 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, "",
             "the shares of an abandoned reshare can still open it; run `pleiad key freeze --key "
             "NAME`");
+    else if (pl_entry_awaits_deletion(e))
+        say(p, REPAIR, "the shares from before a reshare are frozen, and a repair deletes them");
     else if (e->key.deletable)
         say(p, "",
             "the shares from before a reshare are frozen; once it has been opened without them, "

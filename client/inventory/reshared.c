@@ -146,6 +146,7 @@ static bool find_successors(const struct pl_health *h, struct kin kin, struct pl
             continue;
         e->reshared = true;
         e->replaced |= same_id(later->history.replaces, e->lineage.id);
+        e->awaits_repair |= later->key.verdict != PL_VERDICT_OK && !later->reshared;
         e->awaits_backup |= later->key.not_backed_up && !later->reshared;
     }
     return found;
@@ -163,6 +164,16 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
         e->superseded && e->replaced && e->history.stage != PL_SPLIT_ABANDONED && !e->awaits_backup;
     e->key.not_backed_up &= !e->superseded;
     pl_entry_conclude(h, e);
+}
+
+bool pl_entry_awaits_deletion(const struct pl_health_entry *e)
+{
+    if (!e->key.deletable || e->awaits_repair || e->customer)
+        return false;
+    PL_EACH_HOLDER(c, e)
+        if (c->is->frozen_by == PL_FROZEN_BY_RESHARE && c->vault->error == PL_OK)
+            return true;
+    return false;
 }
 
 static void place_generation(struct pl_health *h, struct kin kin, struct pl_health_entry *e)

@@ -16,7 +16,8 @@ enum pl_freeze_cause pl_freeze_cause_of(const char *frozen_by)
 {
     static const char *const words[] = {[PL_FROZEN_ON_REQUEST] = "request",
                                         [PL_FROZEN_BY_RESTORE] = "restore",
-                                        [PL_FROZEN_BY_CONFIGURATION] = "configuration"};
+                                        [PL_FROZEN_BY_CONFIGURATION] = "configuration",
+                                        [PL_FROZEN_BY_RESHARE] = "reshare"};
     for (unsigned cause = PL_FROZEN_ON_REQUEST; cause < sizeof(words) / sizeof(*words); cause++)
         if (frozen_by && strcmp(frozen_by, words[cause]) == 0)
             return cause;

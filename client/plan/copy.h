@@ -29,6 +29,7 @@ enum pl_freeze_cause {
     PL_FROZEN_ON_REQUEST,
     PL_FROZEN_BY_RESTORE,
     PL_FROZEN_BY_CONFIGURATION,
+    PL_FROZEN_BY_RESHARE, /* by its application, so that a repair may delete it */
 };
 
 /* What a vault says of its share of a threshold key. */

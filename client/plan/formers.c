@@ -113,9 +113,9 @@ struct pl_action pl_plan_formers(const struct pl_plan *p)
         return nothing;
     PL_EACH_COPY(c, p) {
         const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !pl_plan_is_being_removed(p);
-        struct pl_action here = !retires             ? nothing
-                                : could_revive(p, c) ? act(PL_DO_FREEZE, c, NULL)
-                                                     : retire(p, c);
+        struct pl_action here = retires ? retire(p, c) : nothing;
+        if (retires && here.kind != PL_DO_DELETE && could_revive(p, c))
+            here = act(PL_DO_FREEZE, c, NULL);
         if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c))
             here = set_aside(p, c);
         if (here.kind)

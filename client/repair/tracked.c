@@ -59,6 +59,17 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     pl_job_finish(&j);
 }
 
+static void delete_tracked(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const pl_err result = r->order.dry_run ? PL_OK : pl_generation_delete(&r->run, e);
+    if (result == PL_OK)
+        pl_job_did(&j, "delete", "delete the shares from before a reshare");
+    else
+        pl_job_report_failure(&j, "", result);
+    pl_job_finish(&j);
+}
+
 static pl_err settle_restriction(struct job *j, const struct pl_custody_order *order)
 {
     PL_TRY(pl_custody_open(&j->custody, &j->repair->run, order));
@@ -258,6 +269,8 @@ static bool keep_up_teams_item(struct rebuilds *all, struct pl_health_entry *e)
     struct repair *r = all->repair;
     if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
         freeze_tracked(r, e);
+    else if (r->maintains && pl_entry_awaits_deletion(e))
+        delete_tracked(r, e);
     else if (e->key.outside && pl_entry_is_held(e) && pl_entry_missed_restriction(e) &&
              may_finish(r, e))
         finish_restriction(r, e);

@@ -9,6 +9,7 @@
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/team/reserved.h"
+#include "vault/team/superseded.h"
 #include "vault/backup/unlock.h"
 #include "vault/team/policy_voucher.h"
 
@@ -265,6 +266,12 @@ static enum pl_op stronger_operation(const struct pl_vault *v, const struct pl_t
     return pl_freeze_may_replace_deletion(v, t) ? PL_OP_DELETE : stronger_than_rotation(t);
 }
 
+static struct pl_decision allowed_by(const char *rule)
+{
+    return (struct pl_decision){
+        .verdict = PL_ALLOW, .value = PL_TRUE, .basis = PL_BASIS_RULE, .rule = rule};
+}
+
 static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
 {
     bool birth = t->call.op == PL_OP_CREATE;
@@ -284,10 +291,9 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     t->facts.restores |= pl_maintainer_obeys_hold(v, t);
     t->decision = ask_policy(t, &t->facts, stronger_operation(v, t), &t->trace);
     if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
-        t->decision = (struct pl_decision){.verdict = PL_ALLOW,
-                                           .value = PL_TRUE,
-                                           .basis = PL_BASIS_RULE,
-                                           .rule = "first-replicas"};
+        t->decision = allowed_by("first-replicas");
+    if (t->decision.basis == PL_BASIS_NOTHING && pl_ends_superseded_copy(v, t))
+        t->decision = allowed_by(PL_RULE_SUPERSEDED);
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;

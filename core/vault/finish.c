@@ -151,6 +151,7 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
     m.has_frozen_at = t->call.frozen && stays_frozen(r, env);
     m.frozen_at = env->now.earliest_s;
     m.has_challenge = t->call.has_challenge;
+    m.has_active = m.active = m.has_challenge && pl_record_state(r, t->since) == PL_STATE_ACTIVE;
     memcpy(m.challenge, t->call.challenge, sizeof(m.challenge));
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
@@ -375,7 +376,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     memcpy(m.handle, r->handle, sizeof(m.handle));
     memcpy(m.policy_sha256, pl_policy_sha256(r->policy->policy), 32);
     m.has_challenge = t->call.frozen;
-    PL_TRY(m.has_challenge ? pl_challenge_make(m.challenge, env, env->now.earliest_s) : PL_OK);
+    PL_TRY(m.has_challenge ? pl_challenge_make(m.challenge, env, r, env->now.earliest_s) : PL_OK);
     struct pl_span holders[HOLDERS_MAX];
     m.has_holders = t->call.copies;
     m.holders.v = holders;

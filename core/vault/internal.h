@@ -87,6 +87,7 @@ struct birth {
     /* It was active in the backup from which it came. Its next change clears this. */
     bool awaits_confirmation;
     bool deleted_frozen; /* likewise: it was frozen when it was deleted; see reserved.h */
+    bool superseded;     /* likewise: a reshare or hand-over has ended it; see superseded.h */
     bool by_anyone;      /* the configuration's `anyone` alone let it be made */
     bool has_sponsor;    /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
@@ -488,9 +489,9 @@ bool pl_team_could_create(const struct pl_turn *t);
 /* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already
  * has that version. ROTATE_VERSION if the statement shows anything else. */
 PL_CHECKED pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env);
-/* A challenge of this time, which only this vault can make. */
+/* A challenge of this time, which only this vault can make. A change of the copy voids it. */
 PL_CHECKED pl_err pl_challenge_make(uint8_t out[static PL_CHALLENGE_BYTES],
-                                    const struct pl_env *env, int64_t at_s);
+                                    const struct pl_env *env, const struct record *r, int64_t at_s);
 /* Whether a transfer comes with this listed vault's recent statement that its copy is frozen, in
  * answer to a recent challenge. */
 bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,

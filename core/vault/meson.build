@@ -18,7 +18,7 @@ lib_vault = static_library('pl_vault', 'backup.c', 'boot.c', 'change.c', 'code.c
   'records/kv_freeze.c', 'records/kv_key.c', 'records/kv_lock.c', 'records/logged_values.c',
   'records/register.c', 'records/register_caller.c', 'records/register_pin.c', 'records/register_state.c',
   'team/application.c', 'team/auditable.c', 'team/generation.c', 'team/holdings.c', 'team/lines.c', 'team/maintainer.c',
-  'team/policy_voucher.c', 'team/reserved.c', 'team/retired.c', 'team/signer.c', 'team/survivor.c', 'team/team.c',
+  'team/policy_voucher.c', 'team/reserved.c', 'team/retired.c', 'team/signer.c', 'team/superseded.c', 'team/survivor.c', 'team/team.c',
   c_pch: pch / 'core.h', include_directories: core_inc)
 # What libpleiad needs to check a vault's description of a log entry, and the hash table.
 vault_entry_objects = lib_vault.extract_objects('change.c', 'code.c', 'records/guarded_votes.c', 'history.c', 'map.c', 'records/register_caller.c', 'source.c')

@@ -9,6 +9,7 @@
 #include "vault/records/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
+#include "vault/team/superseded.h"
 
 #include <string.h>
 
@@ -81,6 +82,8 @@ static pl_err read_plain(struct pl_turn *t, struct pl_api_create *m, struct pl_a
         return PL_OK;
     PL_TRY(pl_api_read_operation(&o, in));
     t->only_prepared = o.prepared;
+    t->shown = o.shown;
+    t->shown_by = o.shown_by;
     t->missed_min_version = (uint32_t)o.missed_min_version;
     memcpy(t->missed_policy, o.missed_policy, sizeof(t->missed_policy));
     m->statements = o.statements;
@@ -659,6 +662,7 @@ static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
 {
     if (t->asked == PL_OP_UPDATE_POLICY)
         return pl_prepare_update(t, env, m->policy);
+    pl_check_shown_active(t, env);
     t->unfit = prepare_version(t, env);
     if (pl_about_profile(t->asked) && !t->unnamed)
         t->unfit = pl_prepare_staged(t, env, m->type);

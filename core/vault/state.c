@@ -4,6 +4,7 @@
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/records/register_state.h"
+#include "vault/team/superseded.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -372,6 +373,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     if (next != r->state)
         copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
                                      pl_roster_takes_holds(pl_chain_head(&v->rosters));
+    copy->birth.superseded = pl_change_supersedes(v, r, ch);
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */

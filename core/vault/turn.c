@@ -285,7 +285,9 @@ static enum pl_api_cause cause_of_state(const struct record *r)
 {
     if (r->state == PL_STATE_PREPARED)
         return PL_API_CAUSE_PREPARED;
-    return r->state == PL_STATE_HANDED_OVER && !pl_record_grant(r) ? PL_API_CAUSE_HANDED_OVER : 0;
+    const bool has_moved =
+        r->state == PL_STATE_HANDED_OVER || (r->state == PL_STATE_DELETED && r->birth.superseded);
+    return has_moved && !pl_record_grant(r) ? PL_API_CAUSE_HANDED_OVER : 0;
 }
 
 static void explain(struct pl_turn *t, struct pl_told *told)

@@ -130,7 +130,10 @@ static void name_deletions(const struct tool *t, const char *descriptor)
 
 static void advise_on_old_shares(const struct tool *t, const struct tool_reshare *r)
 {
-    if (pl_app_tracks_splits(r->job.app, r->job.anchor))
+    const bool are_frozen = r->outcome.old_frozen == r->outcome.old_left;
+    if (pl_app_tracks_splits(r->job.app, r->job.anchor) && are_frozen)
+        tool_note(t, "the team's repair deletes the old shares once a backup has the new ones");
+    else if (pl_app_tracks_splits(r->job.app, r->job.anchor))
         tool_note(t, "the team has a record of the old shares; an administrator's `pleiad repair "
                      "--all` freezes them");
     else if (pl_team_is_folder(tool_home_name(t)))

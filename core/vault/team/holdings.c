@@ -106,6 +106,7 @@ const char *pl_record_frozen_by(const struct record *r)
     return r->state == PL_STATE_HANDED_OVER ? "hand_over"
            : r->state == PL_STATE_ACTIVE    ? "configuration"
            : r->birth.awaits_confirmation   ? "restore"
+           : r->birth.superseded            ? "reshare"
                                             : "request";
 }
 

@@ -2,6 +2,7 @@
  * policy/team/team.c and pl_facts_exceed_role(). */
 #include "attest/carrier.h"
 #include "vault/member/member.h"
+#include "vault/team/superseded.h"
 #include "vault/team/team.h"
 
 #include <string.h>
@@ -84,26 +85,28 @@ static bool is_recent(int64_t stated_s, int64_t now_s)
 
 /* A challenge is a time and the start of its MAC, so the vault stores nothing for it. */
 pl_err pl_challenge_make(uint8_t out[static PL_CHALLENGE_BYTES], const struct pl_env *env,
-                         int64_t at_s)
+                         const struct record *r, int64_t at_s)
 {
     uint8_t mac[32];
     struct pl_wr w = pl_wr_fixed(out, PL_CHALLENGE_BYTES);
     const struct pl_span key = pl_generation_secret(env->keys, pl_generation_newest(env->keys));
     pl_wr_be64(&w, (uint64_t)at_s);
-    const struct pl_span parts[] = {PL_LIT("pleiad challenge 1"), pl_wr_span(&w)};
-    PL_TRY(pl_hmac(env->crypto, mac, key, parts, 2));
+    const uint64_t version = r->version;
+    const struct pl_span parts[] = {PL_LIT("pleiad challenge 1"), pl_wr_span(&w), PL_ARR(r->handle),
+                                    pl_span(&version, sizeof(version))};
+    PL_TRY(pl_hmac(env->crypto, mac, key, parts, 4));
     pl_wr_bytes(&w, pl_span(mac, PL_CHALLENGE_BYTES - w.n));
     return PL_OK;
 }
 
 static bool is_own_challenge(const uint8_t challenge[static PL_CHALLENGE_BYTES],
-                             const struct pl_env *env)
+                             const struct pl_env *env, const struct record *r)
 {
     uint8_t expected[PL_CHALLENGE_BYTES];
     struct pl_rd in = pl_rd(pl_span(challenge, PL_CHALLENGE_BYTES));
     const int64_t at_s = (int64_t)pl_rd_be64(&in);
     return is_recent(at_s, env->now.earliest_s) &&
-           pl_challenge_make(expected, env, at_s) == PL_OK &&
+           pl_challenge_make(expected, env, r, at_s) == PL_OK &&
            pl_ct_eq(expected, challenge, sizeof(expected));
 }
 
@@ -115,7 +118,23 @@ bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
     struct pl_api_key_statement shown;
     return t->shown.n && read_shown(&shown, t, env) == PL_OK && shown.has_frozen_at &&
            is_recent(shown.frozen_at, env->now.earliest_s) && shown.has_challenge &&
-           is_own_challenge(shown.challenge, env) &&
+           is_own_challenge(shown.challenge, env, t->record) &&
            memcmp(shown.vault_id, vault_id, HOLDER_BYTES) == 0 &&
            memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0;
+}
+
+/* The challenge shows that the other copy was active after this one's hand-over. Otherwise one
+ * administrator could have two copies vouch for each other's deletion. */
+void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct record *r = t->record;
+    struct pl_api_key_statement shown;
+    if (t->asked != PL_OP_DELETE || !t->shown.n || read_shown(&shown, t, env) != PL_OK)
+        return;
+    t->facts.restores =
+        shown.active && shown.has_challenge && is_own_challenge(shown.challenge, env, r) &&
+        memcmp(shown.handle, r->handle, sizeof(shown.handle)) == 0 &&
+        memcmp(shown.commitment, r->birth.commitment, sizeof(shown.commitment)) == 0 &&
+        memcmp(shown.policy_sha256, pl_policy_sha256(r->policy->policy), 32) == 0 &&
+        shown.version >= r->birth.typed.versions;
 }

@@ -85,6 +85,12 @@ static const char *application_of(const struct record *r, const struct pl_roster
     return PL_UNNAMED_APPLICATION;
 }
 
+bool pl_policy_voucher_is_due(const struct pl_turn *t)
+{
+    return is_app_of_team(t->roster, t->record->policy->policy, &t->facts) &&
+           application_of(t->record, t->roster, t->since);
+}
+
 pl_err pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
 {
     const struct record *r = t->record;

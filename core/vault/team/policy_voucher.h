@@ -42,6 +42,8 @@ static inline bool pl_roster_trusts_one_voucher(const struct pl_roster *roster)
 
 /* Under the mutex. Whether the caller is a retired build (retired.h), or no build of the key. */
 bool pl_policy_voucher_is_barred(const struct pl_vault *v, const struct pl_turn *t);
+/* Whether the turn's key is a share of the caller's own application. */
+bool pl_policy_voucher_is_due(const struct pl_turn *t);
 /* Appends a voucher for the turn's key, or nothing if the caller gets none. */
 PL_CHECKED pl_err pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t,
                                           const struct pl_env *env);

@@ -1,6 +1,7 @@
 #include "vault/team/reserved.h"
 #include "policy/change.h"
 #include "vault/data_owner.h"
+#include "vault/holds/state.h"
 #include "vault/member/ceremony.h"
 
 #include <string.h>
@@ -15,6 +16,11 @@ static bool quorum_asks(const struct pl_turn *t)
     return (t->facts.is & pl_policy_team_owner(t->policy->policy, t->roster->team)) != 0;
 }
 
+static bool is_repaired_away(const struct pl_turn *t)
+{
+    return t->record->birth.superseded && pl_turn_is_repairers(t);
+}
+
 /* ---- The reserved acts. Each function names one, or returns NULL. ---------------------------- */
 
 /* A former member of a threshold key has no share left to lose. */
@@ -24,7 +30,7 @@ static const char *reserved_removal(const struct pl_turn *t)
     if (pl_member_lacks_share(r))
         return NULL;
     if (t->asked == PL_OP_DELETE)
-        return r->state == PL_STATE_FROZEN ? "delete a frozen key" : NULL;
+        return r->state == PL_STATE_FROZEN && !is_repaired_away(t) ? "delete a frozen key" : NULL;
     if (r->birth.deleted_frozen)
         return "destroy a key that was frozen";
     return pl_roster_is_strict(t->roster) ? "destroy a key before its seven days are over" : NULL;

@@ -79,13 +79,15 @@ def restrictions(team):
 def leftovers(team):
     team.format('b')
     team.does(APP, 'luks', 'reshare', 'b.img')
+    ok('the reshare freezes the earlier shares', not team.opens('b.old') and team.opens('b.img'))
     team.does('ann', 'repair', '--all')
-    ok('a repair freezes the earlier shares', not team.opens('b.old') and team.opens('b.img'))
+    ok('a repair keeps them', team.does('ann', 'key', 'status', '--key', 'b.old').count('frozen') == 4)
     fails('they are kept until a backup has the new ones',
           team.at('ann', 'key', 'delete', '--key', '*@*', '--out', 'early'), 'NAME_UNKNOWN')
     team.does('ann', 'constellation', 'backup', 'backups')
-    ok('the status then advises their deletion', team.advises("--key '*@*'"))
-    succeeds('which leaves the disk alone', team.by_quorum('key', 'delete', '--key', '*@*'), team.opens('b.img'))
+    ok('the status then advises a repair', team.advises('a repair deletes them'))
+    succeeds('in which the maintainer deletes them, and leaves the disk alone', team.at('maintainer', 'repair', '--all'),
+             team.does('ann', 'key', 'status', '--key', 'b.old').count('deleted') == 4, team.opens('b.img'))
     team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--name', 'b', '--size', '17', 'twin.img')
     fails('a name that fits two disks selects neither', team.at('ann', 'key', 'freeze', '--key', 'disk/b'), 'disk/b-')
     team.format('c')

@@ -120,9 +120,7 @@ def degraded(team):
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
     command = advice(status, DISK)['command'].replace('DISK', 'disk.img').replace('POLICY', policy('disk'))
     team.does(APP, *shlex.split(command.replace('ANCHOR', ANCHOR))[1:])
-    ok('the earlier shares stay an item, because a clone may need them',
-       verdicts(team.status())[DISK + '@0'] == 'degraded')
-    team.at('cy', 'key', 'freeze', '--key', DISK + '@0')  # the replaced vault cannot confirm it
+    ok('the reshare has frozen the earlier shares', verdicts(team.status())[DISK + '@0'] == 'suspended')
     status = team.status()
     ok('the advice restores everything', drill(team) == (0, {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended'})
        and (status['may_fail'], status['unaccounted']) == (1, 0), status)

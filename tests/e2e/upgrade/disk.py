@@ -44,7 +44,8 @@ def reshare():
         refused("two commands do not work on one token", c.run(*c.luks(*RESHARE)), "DESCRIPTOR_BUSY")
     refused("the owner may not export, and so not reshare", c.run("luks", "reshare", "disk.img"), "RECOVER_FEW")
     done = json.loads(c.must(*c.luks(*RESHARE, "-n", "3", "--json")).stdout)
-    ok("the application adds a share", done["n"] == 3 and done["old_recoverable"] and c.opens(), done)
+    ok("the application adds a share", done["n"] == 3 and c.opens(), done)
+    ok("and freezes the old ones", done["old_frozen"] == 2 and not done["old_recoverable"], done)
     refused("the old generation is not installed", c.run("luks", "set-descriptor", "disk.img", "copy.key"),
             "ANCHOR_COMMITMENT")
     ok("the owner deletes the old shares", c.json("luks", "reshare", "--retire", "disk.img")["old_left"] == 0)

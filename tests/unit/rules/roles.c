@@ -3,6 +3,7 @@
 #include "vault/records/register_state.h"
 #include "vault/team/application.h"
 #include "vault/team/reserved.h"
+#include "vault/team/superseded.h"
 #include "vault/team/team.h"
 
 #include "team_world.h"
@@ -358,7 +359,10 @@ TEST(a_retired_build_neither_gets_nor_uses_a_voucher)
 static struct pl_api_key_statement shown;
 static enum vault_name shown_signer;
 
-static void challenge_at(int64_t at_s) { CHECK_OK(pl_challenge_make(shown.challenge, &env, at_s)); }
+static void challenge_at(int64_t at_s)
+{
+    CHECK_OK(pl_challenge_make(shown.challenge, &env, copy, at_s));
+}
 
 static void describe_peers_copy(void)
 {
@@ -437,4 +441,81 @@ TEST(only_members_learn_of_changes)
     ROW(OK, as(USER));
     ROW(DENIED, as(APP));
     ROW(DENIED, t.peer.has_key = false);
+}
+
+/* ---- Copies that a reshare or a hand-over has replaced --------------------------------------- */
+
+static bool ends_copy(void) { return pl_ends_superseded_copy(v, &t); }
+
+static void freeze_after_reshare(void)
+{
+    make_share(PL_LIT("\1share"));
+    copy->birth.provenance = (struct provenance){BY_MEMBER, "billing"};
+    as(APP);
+    asks(PL_OP_FREEZE);
+}
+
+static void delete_after_reshare(void)
+{
+    roster->safe_defaults = true;
+    copy->state = PL_STATE_FROZEN;
+    copy->birth.superseded = true;
+    as(MAINTAINER);
+    asks(PL_OP_DELETE);
+}
+
+TEST(an_application_freezes_its_old_shares_and_a_repair_deletes_those)
+{
+    answers_of(freeze_after_reshare, ends_copy);
+    YES(UNCHANGED);
+    NO(asks(PL_OP_DELETE));
+    NO(as(USER));
+    NO(record_retirement("billing"));
+    NO(copy->birth.provenance = (struct provenance){.by = BY_MEMBER});
+    NO(copy->birth.type = PL_KEY_ED25519);
+    NO(copy->state = PL_STATE_FROZEN);
+    answers_of(delete_after_reshare, ends_copy);
+    YES(UNCHANGED);
+    YES(as(ADMIN));
+    NO(as(CREATOR));
+    NO(asks(PL_OP_DESTROY));
+    NO(copy->birth.superseded = false);
+    NO(roster->safe_defaults = false);
+    NO(jointly_owned());
+}
+
+static void delete_after_hand_over(void)
+{
+    roster->safe_defaults = true;
+    copy->state = PL_STATE_HANDED_OVER;
+    as(ADMIN);
+    asks(PL_OP_DELETE);
+    describe_peers_copy();
+    shown.has_active = shown.active = shown.has_commitment = true;
+    SET(shown.commitment, copy->birth.commitment);
+    memcpy(shown.policy_sha256, pl_policy_sha256(copy->policy->policy),
+           sizeof(shown.policy_sha256));
+}
+
+static bool ends_shown_copy(void)
+{
+    sign_shown();
+    pl_check_shown_active(&t, &env);
+    return ends_copy();
+}
+
+TEST(a_source_is_deleted_only_if_another_copy_was_active_after_its_hand_over)
+{
+    answers_of(delete_after_hand_over, ends_shown_copy);
+    YES(UNCHANGED);
+    NO(as(CREATOR));
+    NO(copy->state = PL_STATE_ACTIVE);
+    NO(copy->version++);
+    NO(shown.has_active = false);
+    NO(shown.has_challenge = false);
+    NO(shown.version = 3);
+    NO(ALTER(shown.handle));
+    NO(ALTER(shown.commitment));
+    NO(ALTER(shown.policy_sha256));
+    NO(unlist(PEER));
 }
