@@ -124,7 +124,8 @@ bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
 }
 
 /* The challenge shows that the other copy was active after this one's hand-over. Otherwise one
- * administrator could have two copies vouch for each other's deletion. */
+ * administrator could have two copies vouch for each other's deletion. Each copy's policy has its
+ * own hash, so those are not compared. */
 void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env)
 {
     const struct record *r = t->record;
@@ -135,6 +136,5 @@ void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env)
         shown.active && shown.has_challenge && is_own_challenge(shown.challenge, env, r) &&
         memcmp(shown.handle, r->handle, sizeof(shown.handle)) == 0 &&
         memcmp(shown.commitment, r->birth.commitment, sizeof(shown.commitment)) == 0 &&
-        memcmp(shown.policy_sha256, pl_policy_sha256(r->policy->policy), 32) == 0 &&
         shown.version >= r->birth.typed.versions;
 }

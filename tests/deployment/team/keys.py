@@ -153,11 +153,11 @@ def second_lines():
     sealed = seal('ann', 'moved', 'hand_over', source, second)
     ok("one administrator's hand-over has deleted the source's copy", 'it is deleted' in sealed.get('detail', ''), sealed)
 
-    pleiad('key', 'create', '--type', 'ed25519', '--name', 'single', '--replicas', '1')
-    source, = holders('single')
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'only', '--replicas', '1')
+    source, = holders('only')
     first, second = [v for v in vaults() if v != source][:2]
-    pleiad('key', 'hand-over', '--key', 'single', '--from', source, '--to', first)
-    sealed = seal('ann', 'single', 'hand_over', source, second)
+    pleiad('key', 'hand-over', '--key', 'only', '--from', source, '--to', first)
+    sealed = seal('ann', 'only', 'hand_over', source, second)
     parcel = {member: sealed.get(member) for member in ('parcel', 'policy', 'type', 'voucher')}
     answer = http(vaults()[second]['endpoint'], '/v1/keys', parcel, 'POST', 'ann')
     ok('the source of an only copy stays, and its copies are frozen', answer.get('state') == 'frozen', sealed, answer)

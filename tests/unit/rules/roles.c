@@ -471,7 +471,7 @@ TEST(an_application_freezes_its_old_shares_and_a_repair_deletes_those)
     NO(asks(PL_OP_DELETE));
     NO(as(USER));
     NO(record_retirement("billing"));
-    NO(copy->birth.provenance = (struct provenance){.by = BY_MEMBER});
+    NO(copy->birth.provenance = (struct provenance){.by = BY_MEMBER}, withdraw_template());
     NO(copy->birth.type = PL_KEY_ED25519);
     NO(copy->state = PL_STATE_FROZEN);
     answers_of(delete_after_reshare, ends_copy);
@@ -516,6 +516,5 @@ TEST(a_source_is_deleted_only_if_another_copy_was_active_after_its_hand_over)
     NO(shown.version = 3);
     NO(ALTER(shown.handle));
     NO(ALTER(shown.commitment));
-    NO(ALTER(shown.policy_sha256));
     NO(unlist(PEER));
 }
