@@ -56,7 +56,8 @@ def creation(agent, transit):
         transit.restore_key(recorded[name]['backup'], name)
         ok(f"Vault's {name} key works", vault_keys.accepts(agent, name, name, recorded[name]['results'][-1]))
     joint = {name[:-4] for name in os.listdir('.pleiad/keys') if name.endswith('.key') and threshold_of(name[:-4])}
-    ok('restored and exportable keys, and other types, stay whole', joint == {'release', 'orders'}, joint)
+    ok('restored keys follow it too, but exportable keys and other types stay whole',
+       sorted(name.split('.')[0] for name in joint) == ['aes', *['ed25519'] * 3, 'orders', 'release'], joint)
     return sealed
 
 
@@ -113,10 +114,13 @@ def refusals(agent):
     ok('plain AES-GCM is refused', got[0] == UNSUPPORTED and b'KEY_THRESHOLD' in got[2], got)
 
 
-def pkcs11_objects():
+def pkcs11_objects(agent):
     must(*EDWARDS, '--keypairgen', '--key-type', 'EC:edwards25519', '--label', 'token', '--id', '01')
-    must(*PKCS11_TOOL, '--keygen', '--key-type', 'AES:32', '--label', 'gcm')
-    ok("PKCS#11 follows the folder's threshold, except for AES", (threshold_of('token'), threshold_of('gcm')) == (2, 0))
+    ok("PKCS#11 follows the folder's threshold", threshold_of('token') == 2)
+    done = run(*PKCS11_TOOL, '--keygen', '--key-type', 'AES:32', '--label', 'gcm')
+    ok('and refuses an AES key, which would be whole', done.returncode != 0
+       and not os.path.exists('.pleiad/keys/gcm.key')
+       and 'because PKCS#11 encrypts' in agent.events('key-custody')[-1]['text'], done.stderr)
 
 
 def pkcs11_uses():
@@ -217,7 +221,7 @@ def test():
     sizes(agent)
     refusals(agent)
     if MODULE:
-        pkcs11_objects()
+        pkcs11_objects(agent)
     uses(agent, transit, first)
     ok('the log names the member that lies',
        until(lambda: transit.decrypt_data('orders', first) and agent.events('faulty-member')))

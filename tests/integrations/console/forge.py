@@ -20,6 +20,8 @@ def target(statement, vault):
     parts = [b'pleiad target 1', decode(statement['nonce']), bytes.fromhex(vault['vault_id']), decode(vault['handle']),
              vault['policy_version'].to_bytes(8, 'big'), hashlib.sha256(canonical(vault['policy'])).digest(),
              hashlib.sha256(b'{}').digest()]
+    if vault.get('restrictions'):
+        parts.append(vault['restrictions'].to_bytes(8, 'big'))
     return base64.urlsafe_b64encode(hashlib.sha256(b''.join(parts)).digest()).decode().rstrip('=')
 
 
