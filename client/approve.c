@@ -2,7 +2,7 @@
 #include "client/approval.h"
 #include "client/internal.h"
 #include "client/update.h"
-#include "client/approvals/spenders.h"
+#include "client/hsm/spenders.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,17 +1,8 @@
-/* A restriction that changes nothing is still a decision. Each vault counts it, which voids the
- * earlier approvals of a widening, an unfreeze or a restore. */
+/* Repeating a restriction of a handle's key; see client/holds/revocation.h. */
 #ifndef PL_CLIENT_ADMIN_REVOCATION_H
 #define PL_CLIENT_ADMIN_REVOCATION_H
 
 #include "client/admin/admin.h"
-
-#define PL_APPROVALS_ROUTE "/approvals"
-
-/* A vault of release 0.6.0 lacks the route, and must not fail commands during its update. */
-static inline bool pl_revocation_has_failed(pl_err e)
-{
-    return e && e != PL_OK && pl_err_code(e) != PL_E_NO_ROUTE;
-}
 
 /* Has the vaults of the set `vaults` count a restriction. A vault's failure goes into a->report,
  * and makes the result KEYS_SOME. Call it between pl_admin_enter() and pl_admin_leave(). */

@@ -72,6 +72,10 @@ PL_CHECKED pl_err pl_display_report(const struct page *p);
 /* Writes which holds the request ends. APPROVAL_FILE if it lacks the lists that show that. */
 PL_CHECKED pl_err pl_display_holds(const struct page *p);
 
+/* ---- roster_custodians.c --------------------------------------------------------------------- */
+
+void pl_display_custodians(const struct page *p);
+
 /* ---- roster_applications.c and roster_builds.c ----------------------------------------------- */
 
 /* Writes every difference between the lists of the applications' builds. */

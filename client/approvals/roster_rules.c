@@ -14,5 +14,6 @@ void pl_display_rules(struct pl_wr *w, const struct pl_roster *was, const struct
         pl_display_line(w, "Have the vaults apply each restriction to later copies, and refuse "
                            "approvals from before it. This cannot be undone.");
     if (is->safe_defaults && !was->safe_defaults)
-        pl_display_line(w, "Give the team the safe defaults of a new team. This cannot be undone.");
+        pl_display_line(w, "Give the team the safe defaults of a new team. Agents of release 0.6.0 "
+                           "then cannot read KV secrets. This cannot be undone.");
 }

@@ -1,9 +1,9 @@
 /* The loop, and its actions. Each may be interrupted or repeated. */
-#include "client/admin/revocation.h"
 #include "client/change.h"
 #include "client/custody/fresh.h"
 #include "client/custody/shown.h"
 #include "client/custody/threshold.h"
+#include "client/holds/revocation.h"
 #include "client/hsm/verdict.h"
 #include "client/shares/rebuild.h"
 #include "policy/change.h"

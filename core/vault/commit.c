@@ -272,6 +272,17 @@ static struct pl_decision allowed_by(const char *rule)
         .verdict = PL_ALLOW, .value = PL_TRUE, .basis = PL_BASIS_RULE, .rule = rule};
 }
 
+/* The vault itself allows two requests about which the policy is silent. */
+static struct pl_decision ask_policy_and_vault(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct pl_decision d = ask_policy(t, &t->facts, stronger_operation(v, t), &t->trace);
+    if (d.basis != PL_BASIS_NOTHING)
+        return d;
+    if (t->transfer.by_application)
+        return allowed_by("first-replicas");
+    return pl_ends_superseded_copy(v, t) ? allowed_by(PL_RULE_SUPERSEDED) : d;
+}
+
 static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
 {
     bool birth = t->call.op == PL_OP_CREATE;
@@ -289,11 +300,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->facts.restores |= pl_maintainer_obeys_hold(v, t);
-    t->decision = ask_policy(t, &t->facts, stronger_operation(v, t), &t->trace);
-    if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
-        t->decision = allowed_by("first-replicas");
-    if (t->decision.basis == PL_BASIS_NOTHING && pl_ends_superseded_copy(v, t))
-        t->decision = allowed_by(PL_RULE_SUPERSEDED);
+    t->decision = ask_policy_and_vault(v, t);
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;

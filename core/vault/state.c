@@ -344,6 +344,18 @@ static bool was_frozen(const struct record *r, const struct change *ch)
     return r->state == PL_STATE_FROZEN && !returns_deleted;
 }
 
+/* `copy` is the record after the change, and has its state already. */
+static void note_restriction(struct record *copy, const struct pl_vault *v, const struct record *r,
+                             const struct change *ch)
+{
+    if (is_restriction(ch))
+        copy->restricted = copy->version;
+    copy->birth.awaits_confirmation &= revokes_approvals(ch);
+    if (copy->state != r->state)
+        copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
+                                     pl_roster_takes_holds(pl_chain_head(&v->rosters));
+}
+
 pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const struct change *ch,
                             uint64_t index, struct policy_ref *policy)
 {
@@ -367,12 +379,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
         copy = pl_record_reshape(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
-    if (is_restriction(ch))
-        copy->restricted = copy->version;
-    copy->birth.awaits_confirmation &= revokes_approvals(ch);
-    if (next != r->state)
-        copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
-                                     pl_roster_takes_holds(pl_chain_head(&v->rosters));
+    note_restriction(copy, v, r, ch);
     copy->birth.superseded = pl_change_supersedes(v, r, ch);
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;

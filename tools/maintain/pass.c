@@ -309,9 +309,10 @@ void maintain_pass(struct maintainer *m)
     bool answers = ask_vaults(m);
     if (answers && !m->now.awaiting_restore && attend(m, &m->closing, CLOSING_S, end_replaced))
         answers = ask_vaults(m);
-    if (answers && !m->now.awaiting_restore)
+    const bool serves = answers && !m->now.awaiting_restore;
+    if (serves)
         attend_webhook(m);
-    if (answers && !m->now.awaiting_restore && look_after(m))
+    if (serves && look_after(m))
         m->inventory = (struct chore){.wanted = true};
     if (answers && m->archive.folder)
         attend_archive(m);

@@ -1,4 +1,4 @@
-/* One request about a record, in the vault of team_world.h, and the changes that rows make to it. */
+/* One request about a record, in the vault of team_world.h, and what rows change in it. */
 #ifndef PL_TESTS_RECORD_WORLD_H
 #define PL_TESTS_RECORD_WORLD_H
 

@@ -1,6 +1,6 @@
 /* The vaults at which an approved use of a typed key is to be made. */
-#ifndef PL_CLIENT_APPROVALS_SPENDERS_H
-#define PL_CLIENT_APPROVALS_SPENDERS_H
+#ifndef PL_CLIENT_HSM_SPENDERS_H
+#define PL_CLIENT_HSM_SPENDERS_H
 
 #include "client/approval.h"
 #include "client/update.h"

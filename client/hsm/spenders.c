@@ -1,4 +1,4 @@
-#include "client/approvals/spenders.h"
+#include "client/hsm/spenders.h"
 #include "client/ask.h"
 #include "client/hsm/verdict.h"
 #include "policy/rights.h"
