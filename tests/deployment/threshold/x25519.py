@@ -51,8 +51,10 @@ def attest(name, *options):
 
 
 def uses():
-    made = json.loads(pleiad('key', 'create', '--type', 'x25519', '--name', 'whole', '--json'))
-    ok('without --threshold, the key is whole', 'threshold' not in made, made)
+    made = json.loads(pleiad('key', 'create', '--type', 'x25519', '--name', 'default', '--json'))
+    ok('without --threshold, the key is a threshold key', 'threshold' in made, made)
+    made = json.loads(pleiad('key', 'create', '--type', 'x25519', '--name', 'whole', '--threshold', '1', '--json'))
+    ok('with --threshold 1, it is whole', 'threshold' not in made, made)
     pleiad('key', 'create', *THRESHOLD, '--name', 'files')
     peer, secret = new_peer('files')
     ok('the secret is the one that OpenSSL derives', binary('agree', '--key', 'files', data=peer) == secret)
