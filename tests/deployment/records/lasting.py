@@ -72,7 +72,9 @@ def unpinned_move(team):
         return said(team.at('ben', 'approval', 'sign', request, '--yes', '--out', out, *options)), os.path.exists(out)
 
     text, signed = sign('removal.json')
-    ok('after an unrecorded move, the signer refuses the removal', not signed and 'the name `mover`' in text, text)
+    ok('after an unrecorded move, the signer refuses the removal', not signed and 'mover would be lost' in text, text)
+    text, signed = sign('removal.json', '--force')
+    ok('it would end the only pin too', 'the name `mover`' in text and 'hand that key over' in text, text)
     overwrite(team, 'mover', 'mover.key', version=2)
     for request in 'removal.json', 'requests/former.json', 'requests':
         text, signed = sign(request)

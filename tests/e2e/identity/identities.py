@@ -140,8 +140,10 @@ def new_keys():
         ok(f'the answers {answers} create no key', status == 1 and not os.path.exists('ben'), shown)
     status, shown = at_terminal([], 'identity', 'new', '--out', 'ben', '--no-passphrase')
     ok('--no-passphrase asks nothing', status == 0 and 'BEGIN PRIVATE KEY' in read('ben'), shown)
-    status, shown = at_terminal([], 'identity', 'new', '--dir', 'sole')
-    ok("nor does a sole owner's folder", status == 0 and sorted(os.listdir('sole')) == ['instance', 'owner.pem'], shown)
+    status, shown = at_terminal(['two words'] * 2, 'identity', 'new', '--dir', 'guarded')
+    ok("a sole owner's key is encrypted too", status == 0 and 'ENCRYPTED' in read('guarded/owner.pem'), shown)
+    status, shown = at_terminal([], 'identity', 'new', '--dir', 'sole', '--no-passphrase')
+    ok('unless --no-passphrase is given', status == 0 and sorted(os.listdir('sole')) == ['instance', 'owner.pem'], shown)
 
 
 def ssh_agent():
