@@ -7,6 +7,7 @@
 #include "vault/records/kv_key.h"
 #include "vault/records/kv_lock.h"
 #include "vault/member/member.h"
+#include "vault/ops/fresh.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/team/reserved.h"
 #include "vault/team/superseded.h"
@@ -339,6 +340,13 @@ pl_err pl_turn_unseal(struct pl_span *out, struct pl_turn *t, const struct pl_en
     return pl_record_share(out, env, t->record);
 }
 
+pl_err pl_turn_unseal_root(struct pl_span *out, struct pl_turn *t, const struct pl_env *env,
+                           const struct key_version *base)
+{
+    PL_REQUIRE(could_be_allowed(t), TURN_AGAIN);
+    return pl_version_root(out, env, t->record, base);
+}
+
 /* ---- repeated requests ---- */
 
 /* A request that was answered before: its outcome, which is told if it is allowed still. */
@@ -601,7 +609,7 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
 static bool needs_same_record(const struct pl_turn *t)
 {
     return t->ceremony || t->call.op == PL_OP_ROTATE || t->naming_restrictions ||
-           (t->call.op == PL_OP_UNFREEZE && t->statements && pl_roster_numbers_holds(t->roster));
+           (t->call.op == PL_OP_UNFREEZE && t->statements);
 }
 
 /* Does what was prepared still hold? It does for a frozen key that was only frozen again: else

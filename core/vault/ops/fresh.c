@@ -1,5 +1,6 @@
 #include "vault/ops/fresh.h"
 #include "policy/transfer.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -21,9 +22,27 @@ bool pl_record_has_fresh_version(const struct record *r)
            base.number != REPLICA_SECRET;
 }
 
+pl_err pl_version_root(struct pl_span *out, const struct pl_env *env, const struct record *r,
+                       const struct key_version *base)
+{
+    struct key_version replica;
+    struct pl_span shared, fresh;
+    if (base->number == REPLICA_SECRET)
+        return pl_member_open(out, env, r, base);
+    PL_TRY(pl_version_find(&replica, pl_span(r->sealed, r->sealed_n), REPLICA_SECRET));
+    PL_TRY(pl_member_open(&shared, env, r, &replica));
+    PL_TRY(pl_member_open(&fresh, env, r, base));
+    uint8_t *both = pl_arena_take(env->secrets, shared.n + fresh.n);
+    PL_REQUIRE(both, NO_MEMORY);
+    memcpy(both, shared.p, shared.n);
+    memcpy(both + shared.n, fresh.p, fresh.n);
+    *out = pl_span(both, shared.n + fresh.n);
+    return PL_OK;
+}
+
 /* The binding is secret, and is therefore kept in the arena. */
 static pl_err bind_to_holder(struct parcel_binding **out, const struct pl_env *env,
-                             struct pl_span base, const struct record *r,
+                             struct pl_span root, const struct record *r,
                              const uint8_t target[static 32])
 {
     static const uint8_t no_policy[PL_SHA256_BYTES];
@@ -31,7 +50,7 @@ static pl_err bind_to_holder(struct parcel_binding **out, const struct pl_env *e
     *out = (void *)pl_arena_take(env->secrets, sizeof(**out));
     PL_REQUIRE(mac && *out, NO_MEMORY);
     const struct pl_span parts[] = {PL_LIT(LABEL), pl_span(target, 32), PL_ARR(r->handle)};
-    PL_TRY(pl_hmac(env->crypto, mac, base, parts, 3));
+    PL_TRY(pl_hmac(env->crypto, mac, root, parts, 3));
     pl_parcel_bind(*out, mac, no_policy);
     return PL_OK;
 }
@@ -65,18 +84,16 @@ pl_err pl_prepare_version_parcel(struct pl_turn *t, const struct pl_env *env)
 static pl_err seal_version(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
                            const struct record *r)
 {
-    const struct version_seal at = {env->crypto, env->keys, r->handle};
     struct key_version v, base;
+    struct pl_span root;
     struct parcel_binding *bound;
     PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), t->version));
     PL_TRY(pl_version_base(&base, r, t->version));
     const size_t room = PARCEL_VERSION_BYTES + v.sealed.n + PL_KEY_SECRET_MAX;
-    uint8_t *secret = pl_arena_take(env->secrets, pl_version_secret_bytes(&base));
     uint8_t *plain = pl_arena_take(env->secrets, room);
-    PL_REQUIRE(secret && plain, NO_MEMORY);
-    PL_TRY(pl_version_open(secret, &at, &base));
-    PL_TRY(bind_to_holder(&bound, env, pl_span(secret, pl_version_secret_bytes(&base)), r,
-                          t->act.params.to_vault));
+    PL_REQUIRE(plain, NO_MEMORY);
+    PL_TRY(pl_version_root(&root, env, r, &base));
+    PL_TRY(bind_to_holder(&bound, env, root, r, t->act.params.to_vault));
     struct pl_wr w = pl_wr_fixed(plain, room);
     PL_TRY(pl_parcel_put_version(&w, env, r, &v));
     return pl_parcel_seal(out, t, env, bound, pl_wr_span(&w));
@@ -128,14 +145,14 @@ static pl_err verify_source(struct pl_span *out, const struct pl_turn *t, const 
 pl_err pl_receive_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct record *r = t->record;
-    struct pl_span parcel, secret, plain;
+    struct pl_span parcel, root, plain;
     struct parcel_version item = {};
     struct parcel_binding *bound;
     struct key_version base;
     PL_TRY(verify_source(&parcel, t, env));
     PL_TRY(pl_version_base(&base, r, t->change.use.version));
-    PL_TRY(pl_turn_unseal(&secret, t, env, &base));
-    PL_TRY(bind_to_holder(&bound, env, secret, r, env->self->vault_id));
+    PL_TRY(pl_turn_unseal_root(&root, t, env, &base));
+    PL_TRY(bind_to_holder(&bound, env, root, r, env->self->vault_id));
     PL_TRY(pl_parcel_open(&plain, t, env, bound, parcel));
     struct coder k = {.r = pl_rd(plain)};
     pl_code_parcel_version(&k, &item);

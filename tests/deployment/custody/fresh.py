@@ -5,7 +5,11 @@ Usage: fresh.py SCENARIO
 """
 import base64
 import json
+import os
 import sys
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from harness.reference import CUSTODIANS, Reference, constellation, end, ok, play, refused, said
 
@@ -79,6 +83,19 @@ def departures(team):
         team.does('ann', 'dev', 'up', *(() if isinstance(team, SoleOwner) else ('--no-maintainer',)))
 
 
+def exported(owner):
+    """Whoever has exported a fresh version also knows the seed of the next one, which is public."""
+    owner.does('ann', 'key', 'create', '--name', 'shown', '--type', 'aes256_gcm', '--exportable', '--replicas', '3')
+    for options in ('--fresh',), ():
+        owner.does('ann', 'key', 'rotate', '--key', 'shown', *options)
+    fresh, following = (os.fsencode(owner.does('ann', 'key', 'export', '--key', 'shown', '--key-version', version))
+                        for version in '23')
+    newest = json.loads(owner.does('ann', 'key', 'describe', '--key', 'shown', '--json'))[0]['versions'][0]
+    guess = HKDF(hashes.SHA256(), 32, base64.urlsafe_b64decode(newest['seed'] + '=='),
+                 b'pleiad replica version 1' + (3).to_bytes(4, 'big')).derive(fresh)
+    ok('an exported fresh version does not give the next one', len(following) == 32 and following != guess)
+
+
 def sole_owner():
     owner = SoleOwner()
     for kind in TYPES:
@@ -86,6 +103,7 @@ def sole_owner():
         done = [rotate(owner, kind, '--fresh'), rotate(owner, kind)]
         ok(f'{kind}: all replicas have the same fresh version, and derive the same next one',
            kinds(owner, kind) == ['Fd'], *map(said, done))
+    exported(owner)
     departures(owner)
     constellation.stop(next(iter(constellation.holders('data'))))
     before = kinds(owner, 'data')
