@@ -279,12 +279,13 @@ void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t ind
 
 /* When the next state lapses. A deleted key can be restored for a week. Neither that nor a revived
  * copy gets more time from a repeated restriction. */
-static int64_t state_ends(const struct record *r, enum pl_state next, struct pl_interval now)
+static int64_t state_ends(const struct record *r, enum pl_state next, const struct change *ch)
 {
-    const bool stays = next == r->state && (next == PL_STATE_FROZEN || next == PL_STATE_DELETED);
+    const bool stays = next == r->state && (next == PL_STATE_FROZEN ||
+                                            (next == PL_STATE_DELETED && ch->op == PL_OP_REVOKE));
     if (next == PL_STATE_PREPARED || stays)
         return r->ends_s;
-    return next == PL_STATE_DELETED ? pl_ends_after(now, PL_TOMBSTONE_S) : INT64_MAX;
+    return next == PL_STATE_DELETED ? pl_ends_after(ch->now, PL_TOMBSTONE_S) : INT64_MAX;
 }
 
 static void keep_page(struct pl_vault *v, const struct change *ch, uint64_t index)
@@ -350,7 +351,10 @@ static void note_restriction(struct record *copy, const struct pl_vault *v, cons
 {
     if (is_restriction(ch))
         copy->restricted = copy->version;
-    copy->birth.awaits_confirmation &= revokes_approvals(ch);
+    if (!revokes_approvals(ch)) {
+        copy->birth.awaits_confirmation = false;
+        copy->birth.superseded = pl_change_supersedes(v, r, ch);
+    }
     if (copy->state != r->state)
         copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && was_frozen(r, ch) &&
                                      pl_roster_takes_holds(pl_chain_head(&v->rosters));
@@ -380,12 +384,11 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     note_restriction(copy, v, r, ch);
-    copy->birth.superseded = pl_change_supersedes(v, r, ch);
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
         copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
-    copy->ends_s = state_ends(r, next, ch->now);
+    copy->ends_s = state_ends(r, next, ch);
     pl_record_date(copy, ch, index);
     if (is_owners_change(r, ch))
         copy->changed_s = ch->now.latest_s;
