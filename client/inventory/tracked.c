@@ -17,6 +17,12 @@ static bool is_typed(struct pl_span descriptor)
     return pl_descriptor_read(&d, NULL, descriptor) == PL_OK && d.type != PL_KEY_RAW_SHARE;
 }
 
+static bool is_followed(const struct pl_tracked *t)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {};
+    return pl_descriptor_read(&d, NULL, t->descriptor) == PL_OK && pl_tracked_is_followed(t, &d);
+}
+
 /* Whoever tracks a descriptor has it from its user, so an unfinished split or an abandoned new key
  * is in use after all. */
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
@@ -32,6 +38,8 @@ static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_track
         PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = true}));
         PL_TRY(pl_tracked_read(&old, &reg, &cell));
     }
+    if (next && is_followed(&old)) /* the given file may be older than a repair */
+        next->descriptor = old.descriptor;
     if (pl_tracked_may_become(&old, PL_SPLIT_IN_USE))
         old.history.stage = PL_SPLIT_IN_USE;
     if (next)

@@ -220,7 +220,8 @@ pl_err pl_tracking_update(struct pl_hsm *hsm, struct pl_span descriptor)
         return PL_OK;
     r.tracked.descriptor = pl_wr_span(&r.d.copy);
     const pl_err e = write_either(&r);
-    return pl_err_code(e) == PL_E_RECORD_DENIED ? PL_OK : e;
+    const bool may_lag = !pl_tracked_is_followed(&r.tracked, &r.d); /* or it would undo the move */
+    return may_lag && pl_err_code(e) == PL_E_RECORD_DENIED ? PL_OK : e;
 }
 
 /* ---- New typed keys -------------------------------------------------------------------------- */

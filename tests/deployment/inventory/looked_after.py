@@ -55,6 +55,9 @@ def created():
         done = team.at('ann', *use, '--key', f'./{name}.key', input='text')
         ok(f'the unchanged descriptor of {name} works', done.returncode == 0 and read(name + '.key') == before[name],
            said(done))
+    works('such a descriptor is tracked again', team.at('ann', 'key', 'track', '--name', 'again', 'imported.key'))
+    status = team.status()
+    ok('which does not undo the repairs', (status['keys']['ok'], status['unaccounted']) == (4, 0), status)
     works('a key is frozen through it', team.at('ann', 'key', 'freeze', '--key', './members.key'))
     ok('and then does not sign', team.at('ann', *SIGN, '--key', './members.key', input='text').returncode == 1)
     works('a key is copied through it',
