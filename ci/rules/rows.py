@@ -59,6 +59,7 @@ TOOL_SEES = {
     'boot/': 'core/attest/ integrations/luks/',
     'collateral/': 'core/attest/',
     'console/': 'integrations/console/',
+    'constellation/': 'core/policy/team/closing.h',
     'dev/': 'core/policy/',
     'image/': 'core/attest/',
     'luks/': 'integrations/luks/',

@@ -28,11 +28,6 @@ struct value {
 
 typedef bool chooser(const struct choice *choice, const struct value *v);
 
-static bool lists(struct pl_span array, struct pl_span quoted)
-{
-    return array.n && memmem(array.p, array.n, quoted.p, quoted.n);
-}
-
 static bool runs(const struct member *m, const struct value *v)
 {
     return pl_span_eq(pl_json_member(pl_span_str(m->evidence), v->kind->claim[v->claim]),
@@ -50,7 +45,7 @@ static bool is_idle(const struct choice *choice, const struct value *v)
 
 static bool is_marked(const struct choice *choice, const struct value *v)
 {
-    return lists(choice->marked, v->quoted);
+    return array_lists(choice->marked, v->quoted);
 }
 
 static bool is_marked_and_idle(const struct choice *choice, const struct value *v)
@@ -96,7 +91,7 @@ static void put_chosen(struct pl_jw *w, struct pl_span profile, const struct cho
     for (; v.kind && v.claim < CLAIMS_MAX && v.kind->claim[v.claim]; v.claim++) {
         pl_json_at(&j, measurements, v.kind->claim[v.claim]);
         for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &v.quoted);)
-            if (!lists(pl_wr_span(w->w), v.quoted) && chooses(choice, &v))
+            if (!array_lists(pl_wr_span(w->w), v.quoted) && chooses(choice, &v))
                 pl_jw_raw(w, v.quoted);
     }
 }
@@ -179,7 +174,7 @@ static pl_err is_open(bool *out, const struct tool_team *team)
     *out = accepts_former_config(team) || pl_span_contains(profiles, "\"debug\":true");
     pl_json_init(&j, pl_span(marked.p, marked.n));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
-        *out |= lists(profiles, value);
+        *out |= array_lists(profiles, value);
     return PL_OK;
 }
 
@@ -198,11 +193,22 @@ static bool all_serve(struct constellation *c)
     return all;
 }
 
+/* A vault that returns locked takes no configuration, and is unlocked only if the roster accepts
+ * the one that it has. */
+static bool may_have_former_config(const struct record *r)
+{
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if (m->unseen && !m->leaves && !m->skipped)
+            return true;
+    return false;
+}
+
 /* The roster's profiles without the previous configuration, and the machines that left with it. */
 static pl_err without_former_config(struct profiles *out, const struct constellation *c)
 {
     struct profiles copied PL_CLEANUP(profiles_free) = {};
-    if (c->pending || !*c->r.root || !accepts_former_config(&c->team))
+    if (c->pending || !*c->r.root || may_have_former_config(&c->r) ||
+        !accepts_former_config(&c->team))
         return profiles_copy(out, derive_profiles(c), NULL);
     PL_TRY(profiles_copy(&copied, derive_profiles(c), c->r.root));
     PL_TRY(tpms_put(&copied, c));

@@ -289,11 +289,6 @@ pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *roo
     return pl_json_end(&j);
 }
 
-static bool lists(struct pl_span array, struct pl_span quoted)
-{
-    return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
-}
-
 static bool names_measurements(struct pl_span profile, const struct member *m,
                                const struct kind *kind)
 {
@@ -302,7 +297,7 @@ static bool names_measurements(struct pl_span profile, const struct member *m,
                 !pl_span_is(fact(m, "memory"), "\"host_readable\"");
     for (size_t i = 0; same && i < CLAIMS_MAX && kind->claim[i]; i++) {
         const struct pl_span values = pl_json_member(measurements, kind->claim[i]);
-        same = (i > 0 && !values.n) || lists(values, fact(m, kind->claim[i]));
+        same = (i > 0 && !values.n) || array_lists(values, fact(m, kind->claim[i]));
     }
     return same;
 }
@@ -311,7 +306,7 @@ static bool names_build(struct pl_span profile, const struct member *m, const st
 {
     const struct pl_span roots = pl_json_member(profile, "roots");
     return pl_span_eq(pl_json_member(profile, "tee"), fact(m, "tee")) &&
-           (!roots.n || lists(roots, fact(m, "root_spki_sha256"))) &&
+           (!roots.n || array_lists(roots, fact(m, "root_spki_sha256"))) &&
            names_measurements(profile, m, kind);
 }
 
@@ -343,7 +338,7 @@ bool profiles_have(const struct constellation *c, const char *measured)
     const struct pl_span measurements = pl_json_member(pl_span_str(measured), "measurements");
     const struct kind *kind = kind_in(measurements);
     const struct pl_span one = kind ? pl_json_member(measurements, kind->claim[0]) : PL_LIT("");
-    return one.n > 2 && lists(derive_profiles(c), pl_span_sub(one, 1, one.n - 2));
+    return one.n > 2 && array_lists(derive_profiles(c), pl_span_sub(one, 1, one.n - 2));
 }
 
 static bool is_run(const struct record *r, const char *claim, struct pl_span value)

@@ -19,14 +19,14 @@ struct merge {
     bool is_empty; /* and none remains */
 };
 
+bool array_lists(struct pl_span array, struct pl_span quoted)
+{
+    return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
+}
+
 static struct pl_span measured(struct pl_span profile, const char *claim)
 {
     return pl_json_member(pl_json_member(profile, "measurements"), claim);
-}
-
-static bool lists(struct pl_span array, struct pl_span quoted)
-{
-    return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
 }
 
 static const struct kind *kind_of(struct pl_span profile)
@@ -43,7 +43,7 @@ static bool shares_build(struct pl_span old, struct pl_span draft)
     struct pl_json j;
     pl_json_init(&j, measured(draft, claim));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
-        if (lists(measured(old, claim), value))
+        if (array_lists(measured(old, claim), value))
             return true;
     return false;
 }
@@ -76,10 +76,10 @@ static struct merge begin(const struct constellation *c, struct pl_span draft)
 static bool belongs_elsewhere(const struct merge *m, const char *claim, struct pl_span value)
 {
     const struct pl_span own = measured(m->old, claim);
-    if (!m->divides || !own.n || lists(own, value))
+    if (!m->divides || !own.n || array_lists(own, value))
         return false;
     for (size_t i = 0; i < m->n; i++)
-        if (lists(measured(m->related[i], claim), value))
+        if (array_lists(measured(m->related[i], claim), value))
             return true;
     return false;
 }
@@ -138,7 +138,7 @@ static bool inherits_platform(const struct merge *m, struct pl_span value)
 {
     for (size_t i = 0; !m->divides && i < m->n; i++) {
         const struct pl_span listed = pl_json_member(m->related[i], "platforms");
-        if (pl_span_is(listed, "\"any\"") || lists(listed, value))
+        if (pl_span_is(listed, "\"any\"") || array_lists(listed, value))
             return true;
     }
     return false;
@@ -158,7 +158,7 @@ static void put_platforms(struct pl_jw *w, const struct merge *m, struct pl_span
         const struct pl_span evidence = pl_span_str(v->evidence);
         value = pl_json_member(evidence, "platform");
         if ((v->joins || inherits_platform(m, value)) && !v->leaves &&
-            kind_in(evidence) == kind_of(m->draft) && !lists(pl_wr_span(w->w), value))
+            kind_in(evidence) == kind_of(m->draft) && !array_lists(pl_wr_span(w->w), value))
             pl_jw_raw(w, value);
     }
     pl_jw_close(w, ']');
@@ -283,7 +283,7 @@ bool terms_need_debug(const struct constellation *c, struct pl_span profile, boo
     const struct kind *kind = kind_of(profile);
     for (const struct member *v = r->member; v < r->member + r->members; v++)
         if (member_is_needed(v, with_retirees) && pl_span_is(fact(v, "debug"), "true") &&
-            (!kind || lists(measured(profile, kind->claim[0]), fact(v, kind->claim[0]))))
+            (!kind || array_lists(measured(profile, kind->claim[0]), fact(v, kind->claim[0]))))
             return true;
     return !knows_all_vaults(r) && (!kind || had_debug(c, profile));
 }

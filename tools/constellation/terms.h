@@ -28,4 +28,7 @@ PL_CHECKED pl_err terms_narrow(struct pl_wr *out, const struct constellation *c,
 PL_CHECKED pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
                                     const struct profiles *profiles);
 
+/* Whether a canonical JSON array of strings has this one, which is given with its quotes. */
+bool array_lists(struct pl_span array, struct pl_span quoted);
+
 #endif

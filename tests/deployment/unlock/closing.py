@@ -3,6 +3,7 @@
 import json
 import os
 
+from harness.constellation import stop
 from harness.desks import at, chain_at, digest, does, end, http, ok, play, pleiad, read, said, signed, until, write
 from harness.updates import accepted, all_serve, logged, new_build, states, update, vault
 
@@ -17,8 +18,12 @@ def configurations():
     return {root for profile in head()['roster']['vault_profiles'] for root in profile['config_root']}
 
 
+def waiting():
+    return json.loads(does('.pleiad/ben', 'approve', '--json'))[0]['id']
+
+
 def approve():
-    return does('.pleiad/ben', 'approve', '--yes', json.loads(does('.pleiad/ben', 'approve', '--json'))[0]['id'])
+    return does('.pleiad/ben', 'approve', '--yes', waiting())
 
 
 def maintain():
@@ -83,12 +88,24 @@ def configuration():
     ok('the last signer ends the previous configuration', configurations() == {head()['roster']['config']}, head())
 
 
+def absent_vault():
+    """A vault that returns locked cannot take a configuration, so its peers must still accept the one that it has."""
+    previous = head()['roster']['config']
+    at('ann', 'constellation', 'set', '--with', write('limits.json', '{"limits":{"log_days":80}}'))
+    stop(vault(2)['vault_id'])
+    at('.pleiad/ben', 'approve', '--yes', '--wait', '1', waiting())
+    done = maintain()
+    ok('the maintainer keeps the configuration of a vault that is down',
+       head()['roster']['config'] != previous and previous in configurations(), said(done), head())
+
+
 def test():
     pleiad('dev', 'up', '--team', '--no-maintainer')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'release')
     interrupted_update()
     old_build_returns()
     configuration()
+    absent_vault()
 
 
 play(test, end)
