@@ -4,4 +4,4 @@ client_sources += files('access.c', 'access_edit.c', 'access_plan.c', 'admin.c',
   'audit_events.c', 'audit_sentences.c', 'describe.c', 'explain.c',
   'follow.c', 'history.c', 'last_known.c',
   'overtaken.c', 'owned.c', 'policy.c', 'profiles.c', 'repairer.c', 'request.c',
-  'revocation.c', 'templates.c', 'threshold.c', 'vacant.c', 'vault_status.c')
+  'revocation.c', 'state.c', 'templates.c', 'threshold.c', 'vacant.c', 'vault_status.c')
