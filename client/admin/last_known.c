@@ -3,14 +3,17 @@
 #include "client/admin/last_known.h"
 #include "client/customers/last_known.h"
 
-static pl_err save(const struct pl_admin *a, struct pl_span policy, enum pl_last_state state,
-                   pl_err result)
+static pl_err save(const struct pl_admin *a, const struct pl_update_seat *seat,
+                   enum pl_last_state state, pl_err result)
 {
     const struct pl_span descriptor = pl_span(a->key.descriptor, a->key.descriptor_bytes);
     const struct pl_failure before = *pl_failure_last();
     if (!a->key.anchor->customer)
         return result;
-    const pl_err saved = pl_last_known_note(a->app, descriptor, policy, state);
+    const struct pl_span none = {};
+    const pl_err saved =
+        pl_last_known_note(a->app, descriptor, seat ? pl_policy_text(seat->was) : none,
+                           seat ? pl_policy_text(seat->next) : none, state);
     if (result == PL_OK && saved != PL_OK)
         return saved;
     pl_failure_restore(&before);
@@ -21,7 +24,7 @@ pl_err pl_admin_save_policy(const struct pl_admin *a, pl_err result)
 {
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         if (s->next && (s->changed || (a->update.op == PL_OP_RETIRE && pl_update_due(s))))
-            return save(a, pl_policy_text(s->next), PL_LAST_UNKNOWN, result);
+            return save(a, s, PL_LAST_UNKNOWN, result);
     return result;
 }
 
@@ -42,5 +45,5 @@ pl_err pl_admin_save_state(const struct pl_admin *a, enum pl_hsm_change change, 
                                                [PL_HSM_DESTROY] = PL_LAST_DELETED};
     if (change != PL_HSM_FREEZE && !is_confirmed(a, result))
         return result;
-    return save(a, (struct pl_span){}, after[change], result);
+    return save(a, NULL, after[change], result);
 }

@@ -158,7 +158,7 @@ pl_err pl_last_known_store(const struct pl_last_known *k)
                           "%s, which a recovery needs, is not saved", k->path);
 }
 
-pl_err pl_last_known_note(const struct pl_app *app, struct pl_span descriptor,
+pl_err pl_last_known_note(const struct pl_app *app, struct pl_span descriptor, struct pl_span was,
                           struct pl_span policy, enum pl_last_state state)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {};
@@ -169,6 +169,8 @@ pl_err pl_last_known_note(const struct pl_app *app, struct pl_span descriptor,
     if (!d.of_customer)
         return PL_OK;
     PL_TRY(pl_last_known_open(&k, app->list_folder, d.m.split_id, d.m.vaults.v->handle));
+    if (was.n)
+        PL_TRY(pl_last_known_set_policy(&k, was));
     if (policy.n)
         PL_TRY(pl_last_known_set_policy(&k, policy));
     if (state != PL_LAST_UNKNOWN)

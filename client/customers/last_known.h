@@ -46,9 +46,10 @@ PL_CHECKED pl_err pl_last_known_set_policy(struct pl_last_known *k, struct pl_sp
 PL_CHECKED pl_err pl_last_known_store(const struct pl_last_known *k);
 
 /* All of that for one change to the secret with this descriptor. An empty policy and
- * PL_LAST_UNKNOWN leave the present ones. It does nothing unless the app works in a customer's
- * folder. */
+ * PL_LAST_UNKNOWN leave the present ones. `was` is the policy that the change replaces, or is
+ * empty. It does nothing unless the app works in a customer's folder. */
 PL_CHECKED pl_err pl_last_known_note(const struct pl_app *app, struct pl_span descriptor,
-                                     struct pl_span policy, enum pl_last_state state);
+                                     struct pl_span was, struct pl_span policy,
+                                     enum pl_last_state state);
 
 #endif

@@ -1,5 +1,6 @@
 /* Decoding a private key file. */
 #include "client/identity/identity.h"
+#include "private/key_file.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,6 +26,14 @@ pl_err pl_identity_refuse(pl_err e, const char *name, const char *cause)
 {
     return pl_hsm_explain(pl_input_blame(e, name, (struct pl_input_place){0}, cause), "%s%s%s",
                           name, *cause ? ": " : "", cause);
+}
+
+pl_err pl_identity_read_file(struct pl_wr *out, const char *path)
+{
+    PL_TRY(pl_hsm_explain(pl_input_read_bytes(out, path, PL_IMPORT_KEY_FILE_MAX), "%s", path));
+    pl_input_text(out);
+    pl_input_spaces(out);
+    return pl_wr_end(out);
 }
 
 static pl_err read_either(struct pl_import_key **out, struct pl_span file,
@@ -87,16 +96,35 @@ static pl_err read_other_forms(struct pl_priv *out, struct pl_span file, const c
     return PL_OK;
 }
 
+/* Pleiad's own form is tried first, since OpenSSL's decoders take milliseconds to start. */
+static bool is_own_form(uint8_t der[static PL_PRIVATE_KEY_PKCS8_MAX], size_t *out_n,
+                        struct pl_span file)
+{
+    return pl_unpem(der, PL_PRIVATE_KEY_PKCS8_MAX, out_n, &file, "PRIVATE KEY") == PL_OK;
+}
+
+bool pl_key_file_is_encrypted(const char *path)
+{
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {};
+    uint8_t der[PL_PRIVATE_KEY_PKCS8_MAX];
+    size_t n = 0;
+    if (pl_identity_read_file(&text, path) != PL_OK)
+        return false;
+    const bool is_clear = is_own_form(der, &n, pl_wr_span(&text));
+    pl_wipe(der, sizeof(der));
+    return !is_clear && pl_err_code(read_either(&key, pl_wr_span(&text), (struct pl_bytes){})) ==
+                            PL_E_IMPORT_PASSPHRASE;
+}
+
 pl_err pl_identity_decode(struct pl_crypto *c, struct pl_priv *out, struct pl_span file,
                           const char *path)
 {
     struct pl_pub pub;
     uint8_t der[PL_PRIVATE_KEY_PKCS8_MAX];
     size_t n = 0;
-    /* Pleiad's own form first: OpenSSL's decoders take milliseconds to start. */
-    struct pl_span text = file;
-    const bool own = pl_unpem(der, sizeof(der), &n, &text, "PRIVATE KEY") == PL_OK &&
-                     pl_priv_from_pkcs8(c, out, pl_span(der, n)) == PL_OK;
+    const bool own =
+        is_own_form(der, &n, file) && pl_priv_from_pkcs8(c, out, pl_span(der, n)) == PL_OK;
     pl_wipe(der, sizeof(der));
     if (own)
         return PL_OK;

@@ -25,6 +25,7 @@ PL_CHECKED pl_err pl_identity_refuse(pl_err e, const char *name, const char *cau
 /* Asks the process's passphrase source; IMPORT_PASSPHRASE without one. */
 PL_CHECKED pl_err pl_identity_ask(uint8_t out[static PL_PASSPHRASE_MAX], size_t *out_n,
                                   const char *name);
+PL_CHECKED pl_err pl_identity_read_file(struct pl_wr *out, const char *path);
 /* Decodes the contents of a private key file. */
 PL_CHECKED pl_err pl_identity_decode(struct pl_crypto *c, struct pl_priv *out, struct pl_span file,
                                      const char *path);

@@ -145,14 +145,6 @@ static pl_err refuse_holder(const char *name)
                               after(name, PL_TOKEN_PREFIX) ? "the PKCS#11 URI" : name, "");
 }
 
-static pl_err read_file(struct pl_wr *out, const char *path)
-{
-    PL_TRY(pl_hsm_explain(pl_input_read_bytes(out, path, PL_IMPORT_KEY_FILE_MAX), "%s", path));
-    pl_input_text(out);
-    pl_input_spaces(out);
-    return pl_wr_end(out);
-}
-
 /* `key` follows PL_SSH_AGENT_PREFIX in `name`. */
 static pl_err open_in_agent(struct pl_signing_key *out, const char *key, const char *name)
 {
@@ -160,7 +152,7 @@ static pl_err open_in_agent(struct pl_signing_key *out, const char *key, const c
     if (after(key, "SHA256:"))
         return pl_ssh_agent_open(&out->holder, &out->signer.pub, key, name);
     if (*key)
-        PL_TRY(read_file(&file, key));
+        PL_TRY(pl_identity_read_file(&file, key));
     PL_TRY(pl_identity_find_public(&out->signer.pub, pl_wr_span(&file), key));
     if (out->signer.pub.type == PL_PUB_NONE)
         return pl_identity_refuse(PL_FAIL(KEY_FORMAT), name,
@@ -200,7 +192,7 @@ static pl_err identify(uint8_t out[static PL_SHA256_BYTES], struct pl_wr *out_fi
         const uint64_t inode[] = {st.st_dev, st.st_ino};
         return pl_sha256(c, out, (struct pl_span[]){PL_LIT("p"), pl_span(inode, sizeof(inode))}, 2);
     }
-    PL_TRY(read_file(out_file, name));
+    PL_TRY(pl_identity_read_file(out_file, name));
     return pl_sha256(c, out, (struct pl_span[]){PL_LIT("f"), pl_wr_span(out_file)}, 2);
 }
 
@@ -212,7 +204,7 @@ static pl_err open_first_time(struct pl_signing_key *key, struct pl_crypto *c, s
     if (after(name, PL_SSH_AGENT_PREFIX))
         return open_in_agent(key, after(name, PL_SSH_AGENT_PREFIX), name);
     if (!file->p)
-        PL_TRY(read_file(file, name));
+        PL_TRY(pl_identity_read_file(file, name));
     return open_file(key, c, pl_wr_span(file), name, need);
 }
 

@@ -88,7 +88,8 @@ pl_err pl_split_write_descriptor(struct split *s)
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_split_describe(&file, s));
     if (s->o.anchor->customer)
-        PL_TRY(pl_last_known_note(s->w.app, pl_wr_span(&file), s->grant->policy, PL_LAST_ACTIVE));
+        PL_TRY(pl_last_known_note(s->w.app, pl_wr_span(&file), (struct pl_span){}, s->grant->policy,
+                                  PL_LAST_ACTIVE));
     if (s->resplit.record)
         return s->resplit.record(s->resplit.arg, pl_wr_span(&file));
     return store_descriptor(s, pl_wr_span(&file));

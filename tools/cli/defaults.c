@@ -1,8 +1,8 @@
 /* The defaults that let the owner leave out --anchor and --as. */
 #include "private/approval.h"
+#include "private/key_file.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/name.h"
-#include "tools/cli/passphrase.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ static bool has_owner_key(const struct tool *t)
         return false;
     if (isatty(STDERR_FILENO) || getenv("PLEIAD_PASSPHRASE_FILE"))
         return true;
-    return !tool_key_file_is_encrypted(path);
+    return !pl_key_file_is_encrypted(path);
 }
 
 static bool folder_has(char out[static PL_HSM_PATH_SIZE], const struct tool *t, const char *file)

@@ -1,12 +1,12 @@
 /* The passphrase of an encrypted private key, and the PIN of a token. */
 #include "platform/platform.h"
 #include "private/import.h"
+#include "private/key_file.h"
 #include "private/signer.h"
 #include "private/team.h"
 #include "tools/cli/input.h"
 #include "tools/cli/passphrase.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -82,18 +82,6 @@ void tool_keys_end(void)
     new_passphrase_n = 0;
 }
 
-bool tool_key_file_is_encrypted(const char *path)
-{
-    char head[sizeof("-----BEGIN EC PRIVATE KEY-----\r\nProc-Type: 4,ENCRYPTED")] = "";
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0)
-        return false;
-    const bool found = read(fd, head, sizeof(head) - 1) > 0 && strstr(head, "ENCRYPTED");
-    pl_wipe(head, sizeof(head));
-    close(fd);
-    return found;
-}
-
 bool tool_encrypts_new_key(bool no_passphrase)
 {
     return !no_passphrase && (passphrase_file() || (isatty(STDIN_FILENO) && isatty(STDERR_FILENO)));
@@ -141,5 +129,5 @@ pl_err tool_further_key_new(const char *path, const char *folder)
     char own[PL_HSM_PATH_SIZE];
     const bool has_own = pl_folder_key_name(own, folder) == PL_OK && access(own, F_OK) == 0;
     return tool_key_file_new(
-        path, has_own ? tool_key_file_is_encrypted(own) : tool_encrypts_new_key(false), false);
+        path, has_own ? pl_key_file_is_encrypted(own) : tool_encrypts_new_key(false), false);
 }

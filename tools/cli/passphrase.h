@@ -12,6 +12,5 @@ PL_CHECKED pl_err tool_new_passphrase(struct pl_bytes *out, const char *path);
 /* Creates a key that is encrypted if the folder's own key file is. Without such a file,
  * tool_encrypts_new_key() decides. */
 PL_CHECKED pl_err tool_further_key_new(const char *path, const char *folder);
-bool tool_key_file_is_encrypted(const char *path);
 
 #endif

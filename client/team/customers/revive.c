@@ -186,7 +186,8 @@ static pl_err store(void *revival, struct pl_span descriptor)
 {
     struct revival *v = revival;
     if (v->is_frozen)
-        PL_TRY(pl_last_known_note(v->hsm->app, descriptor, (struct pl_span){}, PL_LAST_FROZEN));
+        PL_TRY(pl_last_known_note(v->hsm->app, descriptor, (struct pl_span){}, (struct pl_span){},
+                                  PL_LAST_FROZEN));
     pl_wr_bytes(&v->descriptor, descriptor);
     PL_TRY(pl_wr_end(&v->descriptor));
     return pl_file_write(v->order->out, descriptor, 0600, PL_FILE_REPLACE);

@@ -6,7 +6,7 @@ import os
 import shutil
 import sys
 
-from harness import vault_host
+from harness import constellation, vault_host
 from harness.customers import Customer, Operator, fails_with, next_build
 from harness.reference import end, ok, play, read, said, works, write
 from harness.vault_host import Host
@@ -285,6 +285,7 @@ def change_secrets(team, bank):
     first = bank.policy('secret', 'v1')
     for name in 'promoted', 'set', 'elsewhere', 'frozen', 'frozen-elsewhere', 'thawed', 'deleted', 'unknown', 'forced':
         works(f'the customer splits {name}', bank.split(name, '--policy', first))
+    stale_share(team, bank, first)
     shutil.copytree(bank.folder, 'laptop')
     for folder, name in (bank.folder, 'promoted'), ('laptop', 'elsewhere'):
         team.does(folder, 'profile', 'stage', '--key', name, '--app', 'db', '--name', 'v2', bank.profile('v2'))
@@ -315,6 +316,23 @@ def saved_as(bank, name):
 def readers(bank, name):
     key = f'{bank.folder}/keys/{name}.key'
     return [build for build in ('v1', 'v2') if bank.on_machine(build, 'key', 'recover', '--key', key).returncode == 0]
+
+
+def stale_share(team, bank, first):
+    """The folder has saved no policy yet, and one vault misses the retirement."""
+    works('the customer splits stale', bank.split('stale', '--policy', first))
+    bank.does('profile', 'stage', '--key', 'stale', '--app', 'db', '--name', 'v2', bank.profile('v2'))
+    bank.does('profile', 'review', '--key', 'stale', '--out', 'stale.review', 'v2')
+    bank.does('profile', 'promote', '--key', 'stale', '--reviewed', 'stale.review', 'v2')
+    saved = f'{bank.folder}/last-known/{saved_as(bank, "stale")}'
+    os.remove(saved)
+    constellation.stop(next(iter(constellation.holders('stale', bank.folder))))
+    bank.at('profile', 'retire', '--key', 'stale', '--yes', 'db-v1')
+    retired = json.loads(read(saved))['policy']
+    team.does('ann', 'dev', 'up', '--no-maintainer')
+    bank.at('status')
+    ok("that vault's share does not bring back the earlier policy",
+       'db-v1' not in json.dumps(retired) and json.loads(read(saved))['policy'] == retired, read(saved))
 
 
 def last_known():
@@ -373,6 +391,8 @@ def guarded():
     ok('the passphrase opens the recovery key', bank.does(*recover) == 'a secret')
     fails_with('another does not', bank.at(*recover, env={'PLEIAD_PASSPHRASE_FILE': write('wrong', 'wrong')}),
                'recovery.pem', 'passphrase')
+    write('bank/owner.pem', 'Bag Attributes\n    friendlyName: the key of the bank\nKey Attributes: <No Attributes>\n' +
+          read('bank/owner.pem'))
     bank.at('key', 'delete', '--key', 'guarded', '--out', 'requests')
     Customer(team, 'plain').join('--recovery', 'plain.pem', '--no-passphrase')
     for folder, options in ('sole', ()), ('plain-sole', ('--no-passphrase',)):
@@ -380,7 +400,7 @@ def guarded():
         team.does(folder + '-user', 'identity', 'new', *options)
     for file in ('bank/owner.pem', 'recovery.pem', 'bank/requester.pem', 'sole/owner.pem', 'sole/operator.pem',
                  'sole-user/owner.pem'):
-        ok(f'{file} is encrypted', read(file).startswith('-----BEGIN ENCRYPTED PRIVATE KEY'))
+        ok(f'{file} is encrypted', '-----BEGIN ENCRYPTED PRIVATE KEY' in read(file))
     for file in ('plain/owner.pem', 'plain.pem', 'plain-sole/owner.pem', 'plain-sole/operator.pem',
                  'plain-sole-user/owner.pem'):
         ok(f'--no-passphrase leaves {file} in clear', read(file).startswith('-----BEGIN PRIVATE KEY'))
