@@ -132,7 +132,7 @@ static void advise_on_old_shares(const struct tool *t, const struct tool_reshare
 {
     const bool are_frozen = r->outcome.old_frozen == r->outcome.old_left;
     if (pl_app_tracks_splits(r->job.app, r->job.anchor) && are_frozen)
-        tool_note(t, "the team's repair deletes the old shares once a backup has the new ones");
+        tool_note(t, "the team's repair deletes the old shares once the new ones are safe");
     else if (pl_app_tracks_splits(r->job.app, r->job.anchor))
         tool_note(t, "the team has a record of the old shares; an administrator's `pleiad repair "
                      "--all` freezes them");
