@@ -33,6 +33,7 @@ def node_of(who):
 
 class Operators(Reference):
     is_sealed = False  # whether its vaults are, including every successor
+    is_released = False  # whether `program` is that of the last release
     observer = None  # a copy of an administrator's folder, in which every status is read
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
@@ -61,6 +62,9 @@ class Operators(Reference):
         """The application's build is measured, so it stays the same."""
         is_new = isinstance(who, Build) or self.clients == PLEIAD or self.updated(who)
         return self.program if is_new else self.clients
+
+    def runs_release(self, who):
+        return self.is_released or self.program_of(who) != self.program
 
     def has_said(self, text):
         """Whether this lane's last command has printed that on its standard error."""

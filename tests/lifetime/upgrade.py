@@ -8,6 +8,9 @@ the page's form for SGX. tests/deployment/hosts/upgrade.py runs the commands for
 
 No call is repeated. While one host is down, each of the other three needs both of its peers as witnesses. The KV
 writes of that time therefore show that old and new vaults witness each other.
+
+The released programs must do everything until the team's upgrade in step 5. Afterwards they must still use keys,
+secrets and disks, also under a closing roster, which they are not shown.
 """
 import copy
 import glob
@@ -41,10 +44,11 @@ BACKUPS, ARCHIVE = ('--backup', 'maintained'), ('--archive', 'archive')
 class Upgrade:
     """`old` runs the released programs, and `team` is the same team with the new ones."""
     AUDITED = 'ben-joint'
-    LASTING_ADVICE = 'dropped: deleted, and to be destroyed'
+    LASTING_ADVICE = 'dropped, earlier, joint and 1 more: deleted, and to be destroyed'
 
     def __init__(self):
         self.old = old = Operators()
+        old.is_released = True
         self.phase = phase = Phase()
         self.page = upgrade_steps()
         for host in old.hosts:
@@ -54,7 +58,7 @@ class Upgrade:
         old.await_vaults()
         self.things = create_all(old, 'ann')
         self.team = team = copy.copy(old)
-        team.program, team.uses_files = NEW, False
+        team.program, team.is_released, team.uses_files = NEW, False, False
         team.released = old.released = old
         old.new = team
         self.attested = [thing for thing in self.things if isinstance(thing, Attested)]
@@ -63,6 +67,9 @@ class Upgrade:
         self.callers = [Client('the released client', phase, old, 'ben'), Client('the new client', phase, team, 'cy'),
                         *self.applications,
                         *(User(f'user {i + 1}', phase, self.released_things[i::USERS]) for i in range(USERS))]
+        self.released_build = old.hosts[0].build
+        old.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'earlier', *KINDS['whole'])
+        old.does('ben', 'key', 'split', '--name', 'earlier-split', '-k', '2', '-n', '4', input='a secret')
         self.restrict()
         self.maintainer = Service(old, *BACKUPS, *ARCHIVE)
         self.await_backup()
@@ -87,8 +94,9 @@ class Upgrade:
         for caller in self.callers:
             caller.start()
         for step in (self.install, self.update_vaults, self.check_restrictions, self.update_maintainer,
-                     self.promote_application, self.update_agents, self.finish, self.end_restrictions,
-                     self.check_health, self.change_administrators, self.suspend_member):
+                     self.promote_application, self.update_agents, self.manage_with_release, self.finish,
+                     self.check_sharing, self.end_restrictions, self.check_health, self.change_administrators,
+                     self.suspend_member):
             step()
             self.check(step.__name__, uses_all=step == self.update_vaults)
         for caller in self.callers:
@@ -98,9 +106,9 @@ class Upgrade:
         failures = [failure for caller in self.callers for failure in caller.failures]
         ok('the last calls succeed too', not failures, *failures)
         self.verify()
-        released_keys(self.old)
         self.check_archive()
         self.replace_hosts()
+        self.check_released_agent()
 
     def check(self, step, uses_all=False):
         check(self.callers, step, uses_all)
@@ -111,20 +119,31 @@ class Upgrade:
                 for who, line in self.page[step] if line.startswith('pleiad ')]
 
     def follow(self, step):
-        """The step ends with the status, for which the suspension is a problem."""
+        """Returns the status with which the step ends, and for which the suspension is a problem."""
+        team, request = self.team, None
         *commands, status = self.commands(step)
-        for command in commands:
-            self.team.does(*command)
-        done = self.team.at(*status)
+        for who, *command in commands:
+            if command == ['approve']:
+                team.approve(who, request)
+            else:
+                request = team.ask(who, *command)
+        done = team.at(*status)
         ok(f'step {step}: all vaults serve, and the status has the suspension and the request',
            all(text in done.stdout for text in ('4 of 4 serving', 'ann suspended eve', self.lending)), said(done))
+        return done.stdout
 
     def install(self):
         """The administrators use the new programs from now on, except in the released callers."""
         for thing in self.things:
             if thing.user in self.team.admins:
                 thing.team = self.team
-        self.follow(1)
+        ok('the status advises the upgrade', 'pleiad team upgrade' in self.follow(1))
+        self.refuse_upgrade()
+
+    def refuse_upgrade(self):
+        released = [host for host in self.team.hosts if host.build != NEW_VAULT]
+        refused(f'the upgrade is refused while {len(released)} of the vaults run the release',
+                self.team.at('cy', 'team', 'upgrade', *self.team.quorum('cy')), 'VAULT_RELEASE')
 
     def update_vaults(self):
         team, phase = self.team, self.phase
@@ -145,6 +164,8 @@ class Upgrade:
 
     def restart_updated(self, host):
         """The host stays down until everything has been used without it."""
+        if all(other.build == NEW_VAULT for other in self.team.hosts if other is not host):
+            self.refuse_upgrade()
         process = host.process
         process.terminate()
         process.wait()
@@ -195,9 +216,32 @@ class Upgrade:
             thing.promote('ann', build)
             thing.user = build
 
+    def manage_with_release(self):
+        released_keys(self.old)
+
+    def roster(self):
+        return json.loads(self.team.does('ann', 'team', 'show', '--json'))['roster']
+
+    def accepts(self, build):
+        profile = json.loads(self.team.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
+        measurement, = profile['measurements']['mrenclave']
+        return measurement in json.dumps(self.roster()['vault_profiles'])
+
     def finish(self):
-        self.follow(5)
-        ok('the team needs no upgrade', 'pleiad team upgrade' not in self.team.at('ann', 'status').stdout)
+        ok('the update has left the previous build accepted', self.accepts(self.released_build))
+        self.phase.busy = True
+        status = self.follow(5)
+        self.phase.busy = False
+        ok('the team needs no further upgrade', 'pleiad team upgrade' not in status, status)
+        ok('it accepts only the new build', self.accepts(NEW_VAULT) and not self.accepts(self.released_build))
+
+    def check_sharing(self):
+        for creator, other in zip(self.applications, reversed(self.applications)):
+            creator.create('upgraded')
+            creator.write('upgraded')
+            ok(f'{other.who} uses the keys and secrets of {creator.who}, from before the upgrade and after it',
+               *works(partial(use, f'{creator.who}-{suffix}') for use in (other.encrypt, other.read)
+                      for suffix in ('first', 'upgraded')))
 
     def end_restrictions(self):
         team, create = self.team, ('eve', 'key', 'create', '--type', 'ed25519', '--name', 'eves')
@@ -270,19 +314,33 @@ class Upgrade:
         """Three hosts are lost in turn, so that everything depends on copies that the new vaults have made."""
         old, team = self.old, self.team
         self.repair()
-        for _ in range(3):
-            lost = team.hosts.pop(0)
+        for number in range(3):
+            serial, lost = self.roster()['serial'], team.hosts.pop(0)
             lost.switch_off()
             team.hosts.append(Host(team.hosts[-1].number + 2, lost.endpoint, NEW_VAULT))
             team.does('ann', 'constellation', 'add', '--yes', lost.endpoint, '--replace', lost.endpoint, *team.quorum())
+            ok('a closing roster follows the replacement', self.roster()['serial'] == serial + 2, self.roster())
             self.repair()
             team.does('cy', 'team', 'show')
             team.rest()
+            if number == 0:
+                self.check_released_uses()
         ok('everything outlives three hosts', *works(partial(each.verify, each.results[0]) for each in self.things))
         ok('a released client recovers from rebuilt shares',
            old.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
         done = old.at('cy', 'audit', 'read', '--key', 'cy-split')
         ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
+
+    def check_released_uses(self):
+        for thing in self.released_things:
+            ok(f'{thing.kind}: released programs use it under a closing roster',
+               *works([partial(thing.verify, thing.results[0])]))
+
+    def check_released_agent(self):
+        application = self.applications[0]
+        self.old.restart_agent(application.who)
+        ok('a released agent still uses its keys',
+           *works(partial(application.encrypt, f'{application.who}-{suffix}') for suffix in ('first', 'upgraded')))
 
 
 def archive_files():
@@ -315,9 +373,9 @@ def released_keys(team):
     before = holders('single')
     team.does('ben', 'key', 'replicate', '--key', 'single', '--replicas', '3')
     ok('it replicates a key', (len(before), len(holders('single'))) == (1, 3) and sign('single'))
-    team.does('ben', 'key', 'reshare', '--key', 'ben-split')
-    ok('it reshares a secret', team.new.does('ben', 'key', 'recover', '--key', 'ben-split') == 'a secret')
-    for name in 'whole', 'joint', 'ben-whole':
+    team.does('ben', 'key', 'reshare', '--key', 'earlier-split')
+    ok('it reshares a secret', team.new.does('ben', 'key', 'recover', '--key', 'earlier-split') == 'a secret')
+    for name in 'whole', 'joint', 'earlier':
         team.does('ben', 'key', 'delete', '--key', name,
                   *team.approval('ben', 'approval', 'request', '--op', 'delete', '--key', name))
         ok(f'it deletes {name}', team.at('ben', 'sign', '--key', name, input='a message').returncode == 1)

@@ -104,12 +104,16 @@ class Application(threading.Thread):
            journal('shop')[-3000:])
 
 
-def take(commands):
+def take(step, commands):
     """Returns what the last command has printed."""
     for who, command in commands:
         if command.startswith('sudo '):
             screen = run('laptop', command.removeprefix('sudo '))
             must(f'ln -sf {NEW}/tools/pleiad bin/pleiad')
+        elif step == 1 and command.startswith('pleiad status'):
+            status, screen = attempt(who, command)
+            ok('all vaults serve, and the status advises the upgrade',
+               status == 1 and '4 of 4 serving' in screen and 'pleiad team upgrade' in screen, screen)
         else:
             screen, = follow([(who, command)])
     return screen
@@ -135,7 +139,7 @@ def test():
     application = Application()
     application.start()
     for step, commands in upgrade_steps().items():
-        screen = take(commands)
+        screen = take(step, commands)
         application.check(step)
     application.ending.set()
     application.join()
