@@ -392,7 +392,9 @@ def remembered():
     holder.kill()
     replace = 'constellation', 'add', '--yes', successor.endpoint, '--replace', holder.endpoint
     remove = 'constellation', 'remove', '--yes', holder.endpoint
-    _, request = team.approval('ann', *replace, '--force')
+    request = 'forced.signed'
+    team.does('ann', *replace, '--force', '--out', 'forced')
+    team.does('ben', 'approval', 'sign', 'forced', '--yes', '--force', '--out', request)
     asked = team.at('ann', *replace, '--force')
     code = re.search(r'\w{4}-\w{4}-\w{4}', said(asked))[0]
     for command in (('ann', *replace, *team.quorum()), ('ann', *remove, *team.quorum()),

@@ -11,7 +11,7 @@ def test():
     holder, = holders('single')
     team.does('ann', 'constellation', 'add', '--yes', Host(5).endpoint, '--replace', holder, '--force',
               '--out', 'request')
-    team.does('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
+    team.does('ben', 'approval', 'sign', 'request', '--yes', '--force', '--out', 'signed')
     team.at('ann', 'team', 'apply', 'signed', '--force')
     done = team.at('cy', 'constellation', 'resume', '--force')
     ok('--force accepts no loss in a folder that lacks the configuration',
