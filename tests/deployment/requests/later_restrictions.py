@@ -19,6 +19,10 @@ OUTLASTED = 'O'  # It ends only Ben's earlier restriction of the same thing.
 REFUSED = 'R'
 
 
+class Team(Reference):
+    cy = 'cy'  # The roster's name for Cy, who gets a new one after each removal.
+
+
 class Case:
     """A request is a method that prepares it. It returns its command, and a function that tells whether it is done.
     A restriction is a method that prepares it, yields, makes it, and yields a function that tells whether it holds."""
@@ -78,12 +82,12 @@ class Case:
 
     def new_admin_key(self):
         self.laptop = self.team.new_name('./laptop')
-        return self.of_roster('team', 'add', 'cy=' + self.team.join(self.laptop))
+        return self.of_roster('team', 'add', f'{self.team.cy}={self.team.join(self.laptop)}')
 
     def removal(self):
         self.laptop = self.team.new_name('./laptop')
         self.team.join(self.laptop)
-        return self.of_roster('team', 'remove', 'cy')
+        return self.of_roster('team', 'remove', self.team.cy)
 
     def resumption(self):
         self.team.does('ben', 'team', 'suspend', 'agent1')
@@ -169,7 +173,9 @@ class Case:
     def reset(self):
         """Ends the suspension, and gives Cy the laptop that the request has made theirs."""
         if self.laptop:
-            self.signed('team', 'add', '--role', 'admin', f'cy={self.laptop}/identity.pem.pub')
+            if f'\n{self.team.cy} ' not in self.team.does('ann', 'team', 'show'):
+                self.team.cy = self.team.new_name('cy')
+            self.signed('team', 'add', '--role', 'admin', f'{self.team.cy}={self.laptop}/identity.pem.pub')
             self.team.folders['cy'] = self.laptop
         if self.suspended:
             self.signed('team', 'resume', self.suspended)
@@ -206,7 +212,7 @@ def meet(team, route, request, restriction, expected):
     processes = next(asking)
     text = ''.join(map(said, processes))
     if any(done.returncode for done in processes):
-        outcome = REFUSED if re.search(r'\bcy\b.*CHANGE_OVERTAKEN', text) else 'a failure that names nobody'
+        outcome = REFUSED if re.search(rf'\b{team.cy}\b.*CHANGE_OVERTAKEN', text) else 'a failure that names nobody'
     else:
         outcome = KEPT if 'stays in force' in text else DONE if is_done() else OUTLASTED
     ok(f'{request} meets a later {restriction} ({route.__name__})', outcome == expected and holds() and
@@ -215,7 +221,7 @@ def meet(team, route, request, restriction, expected):
 
 
 def keys():
-    team = Reference()
+    team = Team()
     meet(team, waiting, 'unfreeze', 'freeze', REFUSED)
     meet(team, files, 'unfreeze', 'missed_freeze', REFUSED)
     meet(team, waiting, 'widening', 'narrowing', REFUSED)
@@ -228,7 +234,7 @@ def keys():
 
 
 def rosters():
-    team = Reference()
+    team = Team()
     first = Case(team)
     first.signed(*first.on_build('promote', '--name', first.build, first.build))
     meet(team, files, 'new_agent_key', 'suspension', REFUSED)
@@ -241,7 +247,7 @@ def rosters():
 
 def choices():
     """Whoever has stolen Cy's laptop suspends members while Cy's removal waits."""
-    team = Reference()
+    team = Team()
     case = Case(team)
     code = ask(team, 'ann', *case.removal()[0])
     for agent in 'agent1', 'agent2':
@@ -259,7 +265,8 @@ def choices():
     code = ask(team, 'ann', *case.removal()[0])
     team.does('cy', 'team', 'suspend', '--all')
     text = works('--force ends the restriction', approve(team, 'ben', code, '--force'))
-    ok('and names it', 'cy suspended all keys and secrets' in text and not case.advises('suspended all'), text)
+    ok('and names it',
+       f'{team.cy} suspended all keys and secrets' in text and not case.advises('suspended all'), text)
     ok('before the signature', 'ENDS THAT' in text and 'KEEPS' not in text, text)
 
     case.reset()

@@ -16,8 +16,10 @@ QUICK = ('--deadline', '400')
 def set_up():
     found('--witnesses')
     write('message', 'text')
-    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '4')
-    policy = policy_of('model')
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'usual', '--replicas', '4')
+    policy = policy_of('usual')
+    policy['lifecycle'] = {'replicas': 4, 'unwitnessed_max': 100}
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--policy', policy_file(policy))
     policy['lifecycle'] = {'replicas': 4, 'unwitnessed_max': UNWITNESSED}
     policy['principals']['clients']['ann']['member'] = 'cy'
     does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'hers', '--policy', policy_file(policy))
@@ -98,7 +100,10 @@ def reconnected(ally, before):
         done = at('cy', *command, '--key', 'cy/keys/hers.key', *QUICK)
         ok(f'she cannot read {name}', done.returncode not in (0, 2), said(done))
     ok('no vault lists a key for her', 'ed25519' not in at('cy', 'key', 'list', '--json', *QUICK).stdout)
-    refused('she cannot sign a roster', at('cy', 'team', 'add', '--role', 'admin', 'cy=cy/identity.pem.pub'),
+    refused('she cannot ask to return', at('cy', 'team', 'add', '--role', 'admin', 'cy=cy/identity.pem.pub'),
+            'the team has removed')
+    pleiad('identity', 'new', '--no-passphrase', '--out', 'friend')
+    refused('she cannot sign a roster', at('cy', 'team', 'add', '--role', 'admin', 'friend=friend.pub'),
             '2 more of ann, ben')
     for name in 'hers', 'exportable', 'secret':
         done = at('ann', 'key', 'status', '--key', f'kept/{name}.key')
@@ -126,7 +131,8 @@ def one_administrator():
     policy['operations'][0]['to'].append('managers/admins')
     refused('nor give himself a right', at('ben', 'policy', 'set', '--yes', '--key', '.pleiad/keys/model.key',
                                            policy_file(policy), '-v'), 'takes 2 administrators')
-    refused('nor take the leaver\'s name', at('ben', 'team', 'add', 'cy=cy/identity.pem.pub'), '1 more of ann')
+    refused('nor take the leaver\'s name', at('ben', 'team', 'add', 'cy=friend.pub'), 'the team has removed')
+    refused('nor add a member', at('ben', 'team', 'add', 'friend=friend.pub'), '1 more of ann')
     refused('nor add a vault', at('ann', 'dev', 'up', '--add', '1'), 'ROSTER_QUORUM')
     refused('nor delete a key', at('ben', 'key', 'delete', *key, '-v'), 'takes 2 administrators')
 
