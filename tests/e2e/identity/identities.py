@@ -143,7 +143,8 @@ def new_keys():
     status, shown = at_terminal(['two words'] * 2, 'identity', 'new', '--dir', 'guarded')
     ok("a sole owner's key is encrypted too", status == 0 and 'ENCRYPTED' in read('guarded/owner.pem'), shown)
     status, shown = at_terminal([], 'identity', 'new', '--dir', 'sole', '--no-passphrase')
-    ok('unless --no-passphrase is given', status == 0 and sorted(os.listdir('sole')) == ['instance', 'owner.pem'], shown)
+    ok('unless --no-passphrase is given',
+       status == 0 and sorted(os.listdir('sole')) == ['instance', 'owner.pem'], shown)
 
 
 def ssh_agent():
