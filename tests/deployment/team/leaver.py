@@ -19,7 +19,7 @@ def set_up():
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'usual', '--replicas', '4')
     policy = policy_of('usual')
     policy['lifecycle'] = {'replicas': 4, 'unwitnessed_max': 100}
-    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--policy', policy_file(policy))
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '4', '--policy', policy_file(policy))
     policy['lifecycle'] = {'replicas': 4, 'unwitnessed_max': UNWITNESSED}
     policy['principals']['clients']['ann']['member'] = 'cy'
     does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'hers', '--policy', policy_file(policy))
