@@ -3,6 +3,7 @@
 #include "client/approvals/roster_display.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
+#include "client/vault_list/chain.h"
 #include "platform/input/input.h"
 #include "policy/config.h"
 
@@ -349,6 +350,5 @@ pl_err pl_team_state_abandon(const char *folder, const struct pl_team_state *sta
     a.m.has_roster = false;
     PL_TRY(write_anchor(folder, &a.m));
     PL_TRY(pl_team_chain_path(path, folder, state->info.team));
-    return pl_hsm_explain(
-        pl_file_write(path, pl_wr_span(&state->list->text), 0644, PL_FILE_REPLACE), "%s", path);
+    return pl_hsm_explain(pl_chain_file_write(path, state->list), "%s", path);
 }

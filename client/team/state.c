@@ -8,6 +8,7 @@
 #include "client/team/state.h"
 #include "client/approvals/approval.h"
 #include "client/holds/holds.h"
+#include "client/vault_list/chain.h"
 #include "platform/input/input.h"
 
 #include <dirent.h>
@@ -235,8 +236,7 @@ static pl_err read_directory(struct pl_team_state *s, const char *folder, const 
             return pl_hsm_explain(PL_FAIL(ANCHOR_FORM), "%s%s", folder, PL_TEAM_FILE);
     }
     PL_TRY(pl_team_chain_path(path, folder, s->info.team));
-    PL_TRY(pl_hsm_explain(pl_file_read(&s->text, path, PL_CHAIN_BYTES), "%s", path));
-    pl_input_text(&s->text);
+    PL_TRY(pl_hsm_explain(pl_chain_file_read(&s->text, path), "%s", path));
     PL_TRY(pl_hsm_explain(take_chain(s, pl_wr_span(&s->text)), "%s", path));
     for (size_t i = 0; i < s->list->chain.n; i++) {
         pl_config_file_name(path, s->list->chain.roster[i]);

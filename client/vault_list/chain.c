@@ -1,12 +1,15 @@
 /* A chain of rosters in the form of a vault list, so that whatever finds vaults serves teams too.
  */
-#include "client/vault_list/team.h"
+#include "client/vault_list/chain.h"
 #include "platform/input/input.h"
 #include "policy/backup/unlock.h"
+#include "policy/team/annex.h"
+#include "policy/team/closing.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 const struct pl_roster *pl_anchor_hosts(const struct pl_anchor *a)
 {
@@ -128,12 +131,54 @@ pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
     return pl_hsm_join(out, folder, name);
 }
 
+#define CLOSING_SUFFIX ".closing"
+
+/* Whether the second chain is the first one with further rosters. */
+static bool continues(struct pl_span chain, struct pl_span longer)
+{
+    const size_t end = strlen("]}");
+    return chain.n > end && longer.n > chain.n && memcmp(chain.p, longer.p, chain.n - end) == 0 &&
+           longer.p[chain.n - end] == ',';
+}
+
+pl_err pl_chain_file_read(struct pl_wr *out, const char *path)
+{
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
+    char closing[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_file_read(out, path, PL_CHAIN_BYTES));
+    PL_TRY(pl_hsm_join(closing, path, CLOSING_SUFFIX));
+    if (pl_file_there(closing))
+        PL_TRY(pl_file_read(&whole, closing, PL_CHAIN_BYTES));
+    if (continues(pl_wr_span(out), pl_wr_span(&whole))) {
+        out->n = 0;
+        pl_wr_bytes(out, pl_wr_span(&whole));
+    }
+    pl_input_text(out);
+    return pl_wr_end(out);
+}
+
+pl_err pl_chain_file_write(const char *path, const struct pl_vault_list *list)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
+    struct pl_chain decided = list->chain;
+    char closing[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(closing, path, CLOSING_SUFFIX));
+    decided.n = pl_chain_decided(&list->chain);
+    if (decided.n == list->chain.n || pl_roster_is_upgraded(decided.roster[0])) {
+        PL_TRY(pl_file_write(path, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE));
+        (void)unlink(closing);
+        return PL_OK;
+    }
+    PL_TRY(pl_chain_write(&text, &decided, 0, SIZE_MAX));
+    PL_TRY(pl_file_write(closing, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE));
+    return pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_REPLACE);
+}
+
 pl_err pl_team_list_load(struct pl_vault_list **out, struct pl_crypto *c, const uint8_t *team,
                          const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
-    PL_TRY(pl_file_read(&text, path, PL_CHAIN_BYTES));
-    pl_input_text(&text);
+    PL_TRY(pl_chain_file_read(&text, path));
     return pl_team_list_read(out, c, team, NULL, pl_wr_span(&text));
 }
 
@@ -145,7 +190,7 @@ pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c, 
     PL_TRY(pl_team_chain_path(path, folder, team));
     if (pl_team_list_load(&stored, c, team, path) == PL_OK && stored->m.serial >= list->m.serial)
         return PL_OK;
-    return pl_file_write(path, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE);
+    return pl_chain_file_write(path, list);
 }
 
 pl_err pl_team_anchor_text(struct pl_wr *out, const char *folder)

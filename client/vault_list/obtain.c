@@ -3,6 +3,7 @@
  * newer one; that test needs neither a clock nor storage. */
 #include "client/hsm/round.h"
 #include "client/vault_list/ask.h"
+#include "client/vault_list/chain.h"
 #include "client/vault_list/documents.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
@@ -160,8 +161,7 @@ static pl_err load(struct pl_vault_list **out, const struct search *s, const cha
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
     if (!has_rosters(s))
         return pl_vault_list_load(out, s->app->crypto, &s->anchor->owner, path);
-    const pl_err e = pl_file_read(&text, path, PL_CHAIN_BYTES);
-    pl_input_text(&text);
+    const pl_err e = pl_chain_file_read(&text, path);
     if (pl_err_code(e) == PL_E_FILE_MISSING || pl_json_member(pl_wr_span(&text), "statement").n)
         return PL_OK;
     return e == PL_OK ? pl_anchor_read_list(out, s->app->crypto, s->anchor, pl_wr_span(&text)) : e;
@@ -421,7 +421,7 @@ static pl_err obtain(struct search *s)
     /* The vaults drop a roster's annex for the next one's, which may have come meanwhile. */
     PL_TRY(s->lacks_policies ? search_with_policies(s) : e);
     if (s->why == PL_OK && s->settled && *s->saved && known_serial(s) > s->stored)
-        (void)!pl_file_write(s->saved, pl_wr_span(&a->list->text), 0644, PL_FILE_REPLACE);
+        (void)!pl_chain_file_write(s->saved, a->list);
     a->unconfirmed = s->why != PL_OK && a->is_folders && a->list && has_required_roster(s);
     pl_app_say(s->app, s->why == PL_OK || a->unconfirmed ? "" : s->detail, "");
     return a->unconfirmed ? PL_OK : s->why;

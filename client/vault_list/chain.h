@@ -1,0 +1,16 @@
+/* The file with a folder's chain of rosters.
+ *
+ * Applications of release 0.6.0 may share the folder of a team that is as old, and they refuse a
+ * chain that ends with a closing roster. Such a team's file therefore ends with the quorum's last
+ * roster, and FILE.closing has the whole chain. */
+#ifndef PL_CLIENT_VAULT_LIST_CHAIN_H
+#define PL_CLIENT_VAULT_LIST_CHAIN_H
+
+#include "client/vault_list/team.h"
+
+/* `out` is an empty writer for PL_CHAIN_BYTES. */
+PL_CHECKED pl_err pl_chain_file_read(struct pl_wr *out, const char *path);
+/* It also writes a sole owner's list. */
+PL_CHECKED pl_err pl_chain_file_write(const char *path, const struct pl_vault_list *list);
+
+#endif
