@@ -4,6 +4,7 @@
 #include "policy/change.h"
 #include "policy/rights.h"
 #include "policy/team/builds.h"
+#include "vault/records/register.h"
 
 #include <string.h>
 

@@ -72,7 +72,8 @@ function decline({ id, parts }, refresh) {
     close();
     await refresh();
   };
-  fill(body, el('p', '', 'Nothing changes, and the requester can ask again. If it would widen, unfreeze or restore a key, its signatures become void. Any other signature stays valid.'),
+  fill(body, el('p', '', 'Nothing changes, and the requester can ask again. ' +
+    'If it would widen, unfreeze or restore a key, its signatures become void. Any other signature stays valid.'),
     parts.length > 0 && el('p', '', `It combines ${parts.length} requests. To keep some of them, open and decline the other parts instead.`), errors,
     el('div', 'actions', button('Cancel', '', close), button('Decline', 'danger', send, errors)));
 }

@@ -86,7 +86,8 @@ def leftovers(team):
           team.at('ann', 'key', 'delete', '--key', '*@*', '--out', 'early'), 'NAME_UNKNOWN')
     team.does('ann', 'constellation', 'backup', 'backups')
     ok('the status then advises a repair', team.advises('a repair deletes them'))
-    succeeds('in which the maintainer deletes them, and leaves the disk alone', team.at('maintainer', 'repair', '--all'),
+    succeeds('in which the maintainer deletes them, and leaves the disk alone',
+             team.at('maintainer', 'repair', '--all'),
              team.does('ann', 'key', 'status', '--key', 'b.old').count('deleted') == 4, team.opens('b.img'))
     team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--name', 'b', '--size', '17', 'twin.img')
     fails('a name that fits two disks selects neither', team.at('ann', 'key', 'freeze', '--key', 'disk/b'), 'disk/b-')

@@ -151,7 +151,8 @@ def second_lines():
     source, (first, second) = holders('moved')[0], [v for v in vaults() if v not in holders('moved')]
     pleiad('key', 'hand-over', '--key', 'moved', '--from', source, '--to', first)
     sealed = seal('ann', 'moved', 'hand_over', source, second)
-    ok("one administrator's hand-over has deleted the source's copy", 'it is deleted' in sealed.get('detail', ''), sealed)
+    ok("one administrator's hand-over has deleted the source's copy", 'it is deleted' in sealed.get('detail', ''),
+       sealed)
 
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'only', '--replicas', '1')
     source, = holders('only')
