@@ -1,6 +1,7 @@
 #include "private/quorum_use.h"
 #include "client/hsm/hsm.h"
 #include "private/cleanup.h"
+#include "private/connections.h"
 #include "private/requests.h"
 
 #include <time.h>
@@ -23,6 +24,16 @@ static void asking_end(struct asking *a)
     pl_app_close(a->app);
 }
 
+static pl_err open_team(struct asking *a)
+{
+    const char *folder = a->hsm->folder;
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_folder_app(&a->app, &(struct pl_app_config){.no_tee = true}, folder));
+    if (pl_folder_key_name(key, folder) == PL_OK)
+        pl_app_present_key(a->app, key);
+    return pl_team_open(&a->team, a->app, folder);
+}
+
 static pl_err make_request(struct asking *a, struct pl_hsm_key *key, const struct pl_hsm_call *call)
 {
     struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
@@ -31,8 +42,7 @@ static pl_err make_request(struct asking *a, struct pl_hsm_key *key, const struc
     const struct pl_signing_key *signer =
         own->opened_client ? own->opened_client : own->opened_owner;
     PL_REQUIRE(a->hsm->folder && signer, TEAM_FOLDER);
-    PL_TRY(pl_hsm_folder_app(&a->app, &(struct pl_app_config){.no_tee = true}, a->hsm->folder));
-    PL_TRY(pl_team_open(&a->team, a->app, a->hsm->folder));
+    PL_TRY(open_team(a));
     PL_TRY(pl_hsm_approval_request(key, call, 1, NULL, 0, &text));
     PL_TRY(pl_approval_open(&item, text->bytes, text->n));
     PL_TRY(pl_waiting_add_use(&a->fresh, a->hsm, item));
