@@ -239,7 +239,8 @@ static void check_lost(const struct pl_health *h, struct pl_health_entry *e,
 
 static bool refuses_calls(const struct pl_copy_health *c)
 {
-    if (c->holder.ready || awaits_copy(c) || c->is->state == PL_COPY_HANDED_OVER)
+    if (c->holder.ready || awaits_copy(c) || c->is->state == PL_COPY_HANDED_OVER ||
+        (c->is->state == PL_COPY_DELETED && strcmp(c->holder.frozen_by, "hand_over") == 0))
         return false;
     const enum pl_code code = pl_err_code(c->holder.error);
     return code == PL_E_DENIED || code == PL_E_STATE || code == PL_E_KEY_EXPIRED;

@@ -5,6 +5,7 @@
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/team/policy_voucher.h"
+#include "vault/team/superseded.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -361,7 +362,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
         .generation = r->birth.generation,
         .index = r->born,
         .memory = env->host_readable ? PL_API_MEMORY_HOST_READABLE : PL_API_MEMORY_ENCRYPTED,
-        .has_handed_over = r->state == PL_STATE_HANDED_OVER,
+        .has_handed_over = pl_record_has_moved(r),
         .handed_over = true,
         .origin = r->birth.received_share ? PL_API_ORIGIN_HANDED_OVER
                   : r->birth.has_subject  ? PL_API_ORIGIN_GRANTED

@@ -1,5 +1,6 @@
 #include "vault/customer.h"
 #include "vault/data_owner.h"
+#include "vault/team/superseded.h"
 #include "api/api.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -285,9 +286,7 @@ static enum pl_api_cause cause_of_state(const struct record *r)
 {
     if (r->state == PL_STATE_PREPARED)
         return PL_API_CAUSE_PREPARED;
-    const bool has_moved =
-        r->state == PL_STATE_HANDED_OVER || (r->state == PL_STATE_DELETED && r->birth.superseded);
-    return has_moved && !pl_record_grant(r) ? PL_API_CAUSE_HANDED_OVER : 0;
+    return pl_record_has_moved(r) && !pl_record_grant(r) ? PL_API_CAUSE_HANDED_OVER : 0;
 }
 
 static void explain(struct pl_turn *t, struct pl_told *told)

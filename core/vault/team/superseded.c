@@ -72,3 +72,9 @@ bool pl_change_supersedes(const struct pl_vault *v, const struct record *r, cons
     return ch->op == PL_OP_FREEZE && r->state == PL_STATE_ACTIVE && pl_copy_can_be_held(r) &&
            pl_span_is(ch->rule, PL_RULE_SUPERSEDED);
 }
+
+bool pl_record_has_moved(const struct record *r)
+{
+    return r->state == PL_STATE_HANDED_OVER ||
+           (r->state == PL_STATE_DELETED && r->birth.superseded);
+}

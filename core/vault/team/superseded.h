@@ -25,5 +25,7 @@ bool pl_change_supersedes(const struct pl_vault *v, const struct record *r,
 /* maintainer.c. Sets t->facts.restores if a deletion comes with another listed vault's statement
  * that it has the copy active, and that statement answers this copy's challenge. */
 void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env);
+/* Whether the copy was handed over, and has at most been deleted since. */
+bool pl_record_has_moved(const struct record *r);
 
 #endif
