@@ -373,11 +373,21 @@ static void tell_part(const struct page *p,
     pl_note_aim_since(p, before, aim);
 }
 
+/* In an upgraded team the list follows from the removals, and the vaults check that. */
+static void tell_withdrawn(const struct page *p)
+{
+    const struct pl_span ids = pl_json_member(p->is->annex, PL_ANNEX_WITHDRAWN);
+    if (!ids.n || pl_is_plain(p) || pl_roster_is_upgraded(p->was))
+        return;
+    pl_display_line(p->w, "Never accept the withdrawn names and keys with these ids again: ");
+    pl_display_value(p->w, ids);
+}
+
 static void tell_annex(const struct page *p)
 {
     /* pl_display_holds(), pl_display_rules(), pl_display_customers(), pl_display_applications(),
-     * tell_paths() and tell_policies() show these. A first manifest should be empty, so anything in
-     * it is shown as it is. */
+     * tell_paths(), tell_withdrawn() and tell_policies() show these. A first manifest should be
+     * empty, so anything in it is shown as it is. */
     static const char *const told[] = {"/holds",
                                        "/strict",
                                        "/applications",
@@ -413,6 +423,7 @@ static void tell_annex(const struct page *p)
     pl_note_aim_since(p, before, is_first ? PL_AIM_RULES : PL_AIM_OTHER);
     if (!p->overseers)
         tell_part(p, pl_display_rules, PL_AIM_RULES);
+    tell_withdrawn(p);
     tell_part(p, pl_display_customers, PL_AIM_CUSTOMERS);
     pl_display_applications(p);
     if (pl_is_plain(p))
