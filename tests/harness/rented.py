@@ -34,7 +34,8 @@ class Rented(Host):
         return tpm
 
     def launcher(self):
-        return ['env', f'PLEIAD_TPM=swtpm:path={self.folder}/tpm', f'PLEIAD_TPM_CERTIFICATE={self.folder}/tpm.pem']
+        return ['env', 'PLEIAD_RAM_DISK=yes', f'PLEIAD_TPM=swtpm:path={self.folder}/tpm',
+                f'PLEIAD_TPM_CERTIFICATE={self.folder}/tpm.pem']
 
     def enrol(self, folder):
         """The command goes on until the vault has started."""

@@ -254,6 +254,7 @@ def mixed():
               '-n', '4', input='planted')
     change = 'policy', 'set', '--descriptor', 'planted.key', '--yes', 'shop.json'
     team.does('cy', *change, *team.approval('cy', *change))
+    team.untrack('planted.key')
     planted = json.loads(read('planted.key'))
     own = planted['descriptor']['vaults']
     team.forge({**planted, 'vaults': [genuine[entry['vault_id']] for entry in own[:2]] + own[2:]})

@@ -152,10 +152,21 @@ def given_twice():
          'key', 'replicate', '--key', 'twin', '--replicas', '3', '--to', holder, '--out', 'more')
 
 
+def items(prefix):
+    return [item['name'] for item in team.status()['items'] if item['name'].startswith(prefix)]
+
+
 def deleted_disk():
-    """A deletion misses the shares from before a reshare, which have an older policy."""
+    """A deletion misses the shares from before a reshare only if an administrator has frozen them too."""
+    disk('swap')
+    team.does(APP, 'luks', 'reshare', '--grant', policy('disk'), 'swap.img')
+    key = '--key', 'disk/swap'
+    team.does('ann', 'key', 'delete', *key, *team.approval('ann', 'approval', 'request', '--op', 'delete', *key))
+    team.at('ann', 'repair', '--all')
+    ok('a deletion reaches the earlier shares', not items('disk/swap'), items('disk/swap'))
     disk('data')
     team.does(APP, 'luks', 'reshare', '--grant', policy('disk'), 'data.img')
+    team.does('ann', 'key', 'freeze', '--key', *(name for name in items('disk/data') if '@' in name))
     key = '--key', 'disk/data'
     says('only the present shares are deleted', 3, 'only frozen', 'key', 'delete', *key,
          *team.approval('ann', 'approval', 'request', '--op', 'delete', *key))
@@ -166,7 +177,7 @@ def deleted_disk():
            done.returncode and 'earlier ones are called' in said(done), said(done))
     says('a restore says what to give instead', 1, 'its image or descriptor', 'key', 'restore', *key)
     says('nor does a pattern unfreeze them', 1, 'NAME_UNKNOWN', 'key', 'unfreeze', '--key', 'disk/da*', '--out', 'thaw')
-    earlier, = [item['name'] for item in team.status()['items'] if item['name'].startswith('disk/data')]
+    earlier, = items('disk/data')
     says('but their own name does', 0, '1 waiting for approval', 'key', 'unfreeze', '--key', earlier, '--out', 'thaw')
     says('a repeated deletion reaches them', 0, '1 deleted', 'key', 'delete', *key,
          *team.approval('ann', 'key', 'delete', *key))

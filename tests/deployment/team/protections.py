@@ -8,7 +8,7 @@ import time
 
 from harness.reference import (Agent, Reference, b64, end, ok, play, policy, read, refused, said,
                                until, works, write)
-from harness.waiting import approve, ask
+from harness.waiting import approve, ask, restore_secret
 from harness.workloads import SECRET, Site
 
 LACKS = 'the team lacks protections'
@@ -199,9 +199,9 @@ def restored_secret():
     thief.http('PUT', '/v1/secret/data/db', '{"data": {"v": "evil"}}')
     thief.http('PUT', '/v1/secret/config', '{"delete_version_after": "1h"}')
     team.does('ann', 'constellation', 'backup', 'backups')
-    restore = 'agent2', 'kv', 'restore', 'secret/db', '--policy', policy('kv'), '--version', '1', '--from'
-    ok("a restore of the thief's value warns", 'had that value already' in said(team.at(*restore, 'backups')))
-    text = works('an earlier backup has the right one', team.at(*restore, earlier))
+    restore = team, 'agent2', 'secret/db', '--policy', policy('kv'), '--version', '1', '--from'
+    ok("a restore of the thief's value warns", 'had that value already' in said(restore_secret(*restore, 'backups')))
+    text = works('an earlier backup has the right one', restore_secret(*restore, earlier))
     ok('which is said to expire', 'will be deleted at' in text and 'already' not in text and
        'good' in team.does('agent2', 'kv', 'get', 'secret/db'), text)
 

@@ -77,8 +77,10 @@ grant own.json grant.json
 ok "an application splits a secret" run 0 app key split --name own --descriptor own.key --grant grant.json -n 3 < secret
 ok "an owner who may not export cannot reshare it" fails RECOVER_FEW reshare own.key
 ok "the application needs a grant" fails "owner's --grant" app key reshare --key own.key
+cp own.key replaced.key
 ok "with one it reshares" run 0 app key reshare --key own.key --grant grant.json -n 4
-ok "and warns of the shares that it may not delete" says 'WARNING: the old shares may still recover'
+ok "and names the command that deletes the old shares" says 'reshare --retire'
+ok "which are frozen already" fails frozen app key recover --key replaced.key
 ok "the owner deletes them" eval 'run 0 reshare own.key --retire && prints "no old share"'
 change() { edit_policy own.key "$1" > own.json && pleiad policy set --yes --key own.key "${@:2}" own.json > /dev/null 2>&1; }
 current_grant() { edit_policy own.key "$2" > current.json && pleiad grant issue --policy current.json --profile billing-v1 --out "$1"; }
