@@ -424,13 +424,21 @@ static bool has_nothing_to_delete(const struct pl_custody *c, const struct pl_co
            copy->role == PL_ROLE_HOLDER && copy->state == PL_COPY_ABSENT && !copy->pending;
 }
 
+/* The deleted source of a hand-over refuses a freeze, which must not hide where the key is now. */
+static bool has_nothing_to_freeze(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return c->order.urgent && copy->state == PL_COPY_DELETED &&
+           pl_location_of(c, copy)->seen.key.has_handed_over;
+}
+
 static bool is_settled_vault(const struct pl_custody *c, const struct pl_report_vault *v)
 {
     PL_EACH_COPY(copy, &c->plan) {
         const bool is_empty = copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_ABSENT;
         const bool is_frozen = c->order.urgent && copy->state == PL_COPY_FROZEN && !copy->pending;
         if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 &&
-            ((copy->successor && (is_empty || is_frozen)) || has_nothing_to_delete(c, copy)))
+            ((copy->successor && (is_empty || is_frozen)) || has_nothing_to_delete(c, copy) ||
+             has_nothing_to_freeze(c, copy)))
             return true;
     }
     return false;
