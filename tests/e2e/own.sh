@@ -214,23 +214,17 @@ ok "a secret is typed twice" run 0 python3 type.py "$PLEIAD" key split -n 3 --an
 ok "without echo" bash -c '! grep -q kept "$0"' "$work/out"
 ok "and comes back" recover typed.key
 
-# Where less memory can be locked than the shares take, they are all stored, with a warning.
+# Where less memory can be locked than the shares take, they are all stored, since no swap exposes them.
 drop=''; [ "$(id -u)" != 0 ] || drop='setpriv --inh-caps -ipc_lock --bounding-set -ipc_lock'
 head -c 65536 /dev/urandom > much
 few() { (ulimit -l "$1" && exec $drop "$PLEIAD" key split -n 3 --min-vaults 2 --anchor anchor.json --policy own.json --name long --descriptor long.key < much); }
-all=good warned=''
+all=good
 for kb in 4000 1000 500 64; do
     rm -f long.key
     few $kb > /dev/null 2> said && [ "$(grep -o '"endpoints"' long.key | wc -l)" = 3 ] || all=$kb
-    ! grep -q "only $kb KiB.*not locked" said || warned=$kb
 done
 rm -f long.key
 ok "with little memory to lock it is split whole" test "$all" = good
-if [ -n "${PL_ASAN-}" ]; then
-    ok "and says when there was too little # SKIP a sanitizer makes mlock do nothing" true
-else
-    ok "and says when there was too little" test "$warned" = 64
-fi
 cp home/vaults once
 { cat once; head -1 once | sed 's/127.0.0.1/localhost/'; } > home/vaults
 ok "a vault that is listed twice would count twice" run 1 split x --descriptor x.key

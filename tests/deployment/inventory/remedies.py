@@ -166,7 +166,7 @@ def losses():
     awaits_vault(deployment)
     deployment.does('ann', *up)
     heals(deployment, items, 'after a replacement')
-    deployment.does('ann', *up, '--drop', '3')
+    deployment.does('ann', *up, '--drop', str(constellation.vaults()[constellation.holders('signer')[2]]['number']))
     lacks_vault(deployment, items, 'after a vault was dropped')
     deployment.does('ann', *up, '--add', '1')
     heals(deployment, items, 'after a vault was added')

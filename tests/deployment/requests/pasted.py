@@ -113,7 +113,7 @@ def secrets(team):
     deep = '{"a":' + '[' * 9000 + ']' * 9000 + '}'
     refused('deep nesting', team.at('agent1', 'kv', 'put', 'secret/deep', input=deep), 'nested')
     refused('an administrator is told how to store a secret', team.at('ann', 'kv', 'put', 'secret/db', input=value),
-            "on an agent's host")
+            "on that agent's host")
     ok('a pipe gets the very value', team.does('agent1', 'kv', 'get', 'secret/db', '--field', 'p') == 'a\x1b[2Jb')
     reader = Typed(team, 'agent1', 'kv', 'get', 'secret/db', '--field', 'p')
     ok('a terminal gets no escape', reader.ends() == 0 and 'a?[2Jb' in reader.screen, reader.screen)

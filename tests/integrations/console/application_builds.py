@@ -8,7 +8,7 @@ import time
 
 from harness import consoles, holds
 from harness.console_user import DEADLINE_MS, Administrator, encode, until
-from harness.desks import canonical
+from harness.desks import annex_entry, b64u, canonical
 from harness.listed_app import ListedApp
 from harness.passkeys import Passkey
 from harness.reference import Reference, end, ok, play, read, refused, said, works, write
@@ -148,7 +148,15 @@ def check_vault_refuses(team, b, draft):
     ok('and has taken no hold', holds.count_at(endpoint) == 0)
 
 
-def check_signers_are_told(team):
+def withdrawn_id(spki_sha256):
+    """The first six bytes of FNV-1a over a key's hash and its kind."""
+    value = 0xcbf29ce484222325
+    for byte in *bytes.fromhex(spki_sha256), 2:
+        value = (value ^ byte) * 0x100000001b3 % 2**64
+    return b64u(value.to_bytes(8, 'little')[:6])
+
+
+def check_signers_are_told(team, passkey):
     """A request that removes the passkey must keep its hold, or be shown as an undoing."""
     team.does('ann', 'team', 'set', '--replicas', '2', '--out', 'plain.json')
     request, now = json.loads(read('plain.json')), json.loads(read('plain.json'))['current']['roster']
@@ -160,7 +168,10 @@ def check_signers_are_told(team):
     shown = works('a roster that leaves the holds alone',
                   team.at('ben', 'approval', 'show', write('same.json', canonical(request))))
     ok('undoes nothing', 'UNDO' not in shown, shown)
-    request['next']['roster']['passkeys'] = [passkey for passkey in now['passkeys'] if passkey['member'] != 'ann']
+    request['next']['roster']['passkeys'] = [each for each in now['passkeys'] if each['member'] != 'ann']
+    request['policies'].append({**request['policies'][-1], 'withdrawn': withdrawn_id(passkey.spki_sha256())})
+    request['next']['roster']['policies'] = [annex_entry(request['policies'][-1]) if policy['name'] == 'pleiad.annex'
+                                             else policy for policy in now['policies']]
     request['next']['roster']['new_basis'] = True
     shown = said(team.at('ben', 'approval', 'show', write('without.json', canonical(request))))
     ok("unless it drops the signer's passkey, which its signers are told", 'UNDO' in shown, shown)
@@ -189,7 +200,7 @@ def retirement():
     refused('at once', app.sign(1, 'release'), 'retired the build shop-v1')
     works('version 2 goes on', app.sign(2, 'release'))
     ok('the commands name her too', [build['by'] for build in app.builds() if build['state'] == 'retired'] == ['ann'])
-    check_signers_are_told(team)
+    check_signers_are_told(team, b.passkeys['ann'])
     team.does('ann', 'dev', 'down')
     team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
     refused('the vaults keep the retirement over a restart', app.sign(1, 'release'), 'retired')
