@@ -146,9 +146,10 @@ void pl_code_birth(struct coder *k, struct birth *b)
     pl_code_bytes(k, b->tag, 32);
     uint8_t by = (uint8_t)((b->has_sponsor ? 2 : b->by_anyone) | (b->received_share ? 4 : 0) |
                            (b->awaits_confirmation ? 8 : 0) | (b->provenance.by ? 16 : 0) |
-                           (b->deleted_frozen ? 32 : 0) | (b->superseded ? 64 : 0));
+                           (b->deleted_frozen ? 32 : 0) | (b->superseded ? 64 : 0) |
+ (b->counts_strictly ? 128 : 0));
     pl_code_u8(k, &by);
-    pl_code_need(k, by < 128 && (by & 3) != 3);
+    pl_code_need(k, (by & 3) != 3);
     if (!k->w) {
         b->by_anyone = (by & 1) != 0;
         b->has_sponsor = (by & 2) != 0;
@@ -156,6 +157,7 @@ void pl_code_birth(struct coder *k, struct birth *b)
         b->awaits_confirmation = (by & 8) != 0;
         b->deleted_frozen = (by & 32) != 0;
         b->superseded = (by & 64) != 0;
+        b->counts_strictly = (by & 128) != 0;
     }
     if (b->has_sponsor)
         pl_code_bytes(k, b->sponsor, 32);

@@ -88,6 +88,7 @@ struct birth {
     bool awaits_confirmation;
     bool deleted_frozen; /* likewise: it was frozen when it was deleted; see reserved.h */
     bool superseded;     /* likewise: a reshare or hand-over has ended it; see superseded.h */
+    bool counts_strictly; /* likewise: it has been restricted since its team's upgrade */
     bool by_anyone;      /* the configuration's `anyone` alone let it be made */
     bool has_sponsor;    /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];

@@ -2,6 +2,7 @@
 #include "vault/data_owner.h"
 #include "vault/holds/numbered.h"
 #include "vault/member/member.h"
+#include "policy/team/annex.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/records/register_state.h"
 #include "vault/team/superseded.h"
@@ -349,8 +350,10 @@ static bool was_frozen(const struct record *r, const struct change *ch)
 static void note_restriction(struct record *copy, const struct pl_vault *v, const struct record *r,
                              const struct change *ch)
 {
-    if (is_restriction(ch))
+    if (is_restriction(ch)) {
         copy->restricted = copy->version;
+        copy->birth.counts_strictly |= pl_roster_is_upgraded(pl_chain_head(&v->rosters));
+    }
     if (!revokes_approvals(ch)) {
         copy->birth.awaits_confirmation = false;
         copy->birth.superseded = pl_change_supersedes(v, r, ch);

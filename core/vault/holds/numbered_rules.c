@@ -1,6 +1,5 @@
 /* Which numbered holds a request leaves, and what they forbid. */
 #include "vault/holds/numbered.h"
-#include "policy/team/annex.h"
 
 #include <string.h>
 
@@ -106,8 +105,9 @@ static bool undoes_restriction(const struct pl_turn *t)
 
 pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
 {
-    /* Its requester could otherwise keep an approval valid through every restriction. */
-    if (t->has_uncounted_approval && pl_roster_is_upgraded(t->roster) &&
+    /* Its requester could otherwise keep an approval valid through every restriction. One from
+     * before the team's upgrade names no count either, and lasts until the next restriction. */
+    if (t->has_uncounted_approval && t->record && t->record->birth.counts_strictly &&
         pl_copy_can_be_held(t->record) && undoes_restriction(t))
         return pl_turn_refuse(
             t, PL_FAIL(STATEMENT_TARGET),
