@@ -472,6 +472,10 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
                         .exportable = m.terms.exportable, .fault_check = m.terms.fault_check);
     const char *why_whole;
     spec.threshold = 1; /* whoever prepared the import has accepted a whole key */
+    /* The policy is sealed with the key, so it cannot be given a number of replicas now. */
+    if (!hsm->anchor->team &&
+        !pl_json_member(pl_json_member(m.terms.policy, "lifecycle"), "replicas").n)
+        spec.replicas = 1;
     PL_TRY(pl_hsm_choose_custody(&spec, &why_whole, hsm, PL_SOURCE_SEALED));
     spec.vault = vault.text;
     PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));

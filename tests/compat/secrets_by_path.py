@@ -141,6 +141,7 @@ def test():
         ok("the metadata, settings, paths and value are the same", is_unchanged(call))
         refuse_changes("pleiad team upgrade")
         f.must("team", "upgrade")
+        f.must("team", "set", "--threshold", "1")  # Two vaults cannot have a threshold key.
         time.sleep(FOLLOW_S)
         if NEW:
             await_locks(call)

@@ -50,7 +50,7 @@ def folder():
     ok("dropped makes a new vault the successor of the lost one",
        len(vaults) == 2 and successors == [{"from": lost, "to": vaults[1]}], vaults, successors)
     for kind in "ed25519", "x25519":
-        f.must("key", "import", "--type", kind, "--name", kind, write("seed", SEED))
+        f.must("key", "import", "--type", kind, "--name", kind, "--threshold", "1", write("seed", SEED))
     f.must("key", "create", "--type", "p256", "--name", "new")
     ok("replicas puts a new key into both vaults", len(json.loads(read("home/keys/new.key"))["vaults"]) == 2)
 
