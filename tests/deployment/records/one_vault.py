@@ -80,10 +80,10 @@ class Team(held_team.Team):
         os.remove(VOUCH)
         ok('the liar has vouched', given)
 
-    def false_voucher(self, application='secret'):
+    def false_voucher(self, application='secret', **changes):
         name = self.new_name('scrap')
         self.split(name)
-        with self.false_vouchers(application) as given:
+        with self.false_vouchers(application, **changes) as given:
             self.at(APP, 'key', 'reshare', '--key', name)
         return given[0]
 
@@ -166,13 +166,15 @@ def reshares(team):
     old = team.id_of(team.hosts[0])
     team.hosts[0].switch_off()
     new = team.id_of(team.replace(team.hosts[0])[0])
-    with team.false_vouchers(generation=4) as given:
-        reshare('it reshares to a vault without a share', '--replace', old)
-    ok('which takes one', new in holders(team.folder(APP) + '/keys/db.key'))
-    outcome = team.intrude('secret/released', '5', given[0])
+    outcome = team.intrude('secret/released', '5', team.false_voucher(generation=4))
     ok('one voucher, as a released library sends it, suffices only at the vaults with a share',
        outcome == PLANTED and holders(team.last_machine + '/planted.descriptor') == set(team.endpoints) - {new},
        outcome)
+    with team.false_vouchers(generation=4) as given:
+        reshare('it reshares to a vault without a share', '--replace', old)
+    ok('which takes one', new in holders(team.folder(APP) + '/keys/db.key'))
+    outcome = team.intrude('secret/late', '5', given[0])
+    ok('the frozen old shares confirm no voucher', 'shares OK' not in outcome, outcome)
 
 
 def lists(team):
