@@ -107,8 +107,8 @@ pl_err pl_numbered_check(const struct pl_vault *v, struct pl_turn *t)
 {
     /* Its requester could otherwise keep an approval valid through every restriction. One from
      * before the team's upgrade names no count either, and lasts until the next restriction. */
-    if (t->has_uncounted_approval && t->record && t->record->birth.counts_strictly &&
-        pl_copy_can_be_held(t->record) && undoes_restriction(t))
+    if (t->has_uncounted_approval && pl_copy_can_be_held(t->record) && undoes_restriction(t) &&
+        t->record->birth.counts_strictly)
         return pl_turn_refuse(
             t, PL_FAIL(STATEMENT_TARGET),
             "the approval does not name the key's restrictions; request it again");
