@@ -479,7 +479,8 @@ TEST(a_former_copy_is_deleted_only_if_the_key_survives_another_loss)
     ROW(former(), d->spared = true, DOES(FREEZE, d));
     ROW(former(), d->unproven = true, DOES(FREEZE, d));
     ROW(former(), p->goals = 0, DOES(FREEZE, d));
-    ROW(former(), BECOMES(d, HANDED_OVER), DOES(FREEZE, d));
+    ROW(former(), BECOMES(d, HANDED_OVER), DOES(DELETE, d));
+    ROW(former(), BECOMES(d, HANDED_OVER), d->spared = true, DOES(FREEZE, d));
     ROW(former(), d->version = 3, LEAVES(FORMER));
     ROW(former(), d->differs = true, LEAVES(FORMER));
     ROW(former(), d->serves_blob = true, LEAVES(BLOB));
