@@ -293,7 +293,10 @@ static void approve(struct attempt *a, const char *vaults)
 TEST(only_the_approved_message_is_signed)
 {
     struct attempt a, other;
-    start_with_key("ed25519");
+    struct relay r;
+    start();
+    plan_key(&r, "ed25519", 2, "012"); /* of four members, an approval would leave out one */
+    CHECK_OK(run_all(&r));
     caller = &app;
     begin(&a);
     CHECK_ERR(round_one(&a, "1"), DENIED);
