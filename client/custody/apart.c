@@ -2,12 +2,11 @@
 #include "client/records/kinds/request_head.h"
 #include "client/shares/exposure.h"
 #include "client/shares/rebuild.h"
+#include "client/store/store.h"
 #include "threshold/membership.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 /* Returns the holder's entry in the descriptor, or the number of entries if it has none. */
 static size_t entry_of(const struct pl_custody *c, const struct pl_copy *holder)
@@ -110,8 +109,7 @@ static pl_err find_file(struct note *n, const struct pl_custody *c, const char *
     if (!folder)
         return pl_hsm_join(n->path, c->path, ".machines");
     PL_TRY(pl_hsm_join(directory, folder, "/machines/"));
-    if (mkdir(directory, 0700) != 0 && errno != EEXIST)
-        return pl_hsm_explain(pl_file_err(errno), "%s", directory);
+    PL_TRY(pl_store_make_dir(directory));
     return pl_hsm_join(n->path, directory, id);
 }
 

@@ -2,14 +2,13 @@
 #include "client/customers/customer.h"
 #include "client/hsm/hsm.h"
 #include "client/store/lock.h"
+#include "client/store/store.h"
 #include "platform/input/input.h"
 #include "policy/change.h"
 #include "private/cleanup.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define FOLDER "/last-known"
 #define TYP    "pleiad-last-known-1"
@@ -92,13 +91,6 @@ bool pl_last_known_parse(struct pl_last_known *k, struct pl_span text)
     return false;
 }
 
-static pl_err make_folder(const char *path)
-{
-    if (mkdir(path, 0700) == 0)
-        return pl_folder_sync(path);
-    return errno == EEXIST ? PL_OK : pl_file_err(errno);
-}
-
 static pl_err lock_path(char out[static PL_HSM_PATH_SIZE], const struct pl_last_known *k)
 {
     return pl_hsm_join(out, k->path, ".lock");
@@ -115,7 +107,7 @@ pl_err pl_last_known_open(struct pl_last_known *out, const char *folder,
     (void)snprintf(name, sizeof(name), "/%s-%s.json", id[0], id[1]);
     PL_TRY(pl_crypto_new(&out->crypto));
     PL_TRY(pl_hsm_join(path, folder, FOLDER));
-    PL_TRY(pl_hsm_explain(make_folder(path), "%s", path));
+    PL_TRY(pl_store_make_dir(path));
     PL_TRY(pl_hsm_join(out->path, path, name));
     PL_TRY(lock_path(path, out));
     PL_TRY(pl_lock_path(&out->lock, path, PATIENCE_MS));

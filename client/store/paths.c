@@ -111,7 +111,7 @@ bool pl_store_locate(char out_folder[static PATH_MAX], char out_name[static PL_H
 
 /* ---- Creating -------------------------------------------------------------------------------- */
 
-static pl_err make_dir(const char *path)
+pl_err pl_store_make_dir(const char *path)
 {
     if (mkdir(path, 0700) == 0)
         return pl_folder_sync(path);
@@ -133,20 +133,20 @@ pl_err pl_store_create(const char *folder, bool cache)
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, PL_STORE_DIRECTORY));
     const bool is_new = !pl_file_there(path);
-    PL_TRY(make_dir(path));
+    PL_TRY(pl_store_make_dir(path));
     if (is_new)
         PL_TRY(pl_store_begin_pinning(path, folder, 0));
     if (!cache)
         return PL_OK;
     PL_TRY(pl_store_cache_path(path, folder, PL_CACHE_DIRECTORY, ""));
-    return make_dir(path);
+    return pl_store_make_dir(path);
 }
 
 pl_err pl_store_own_cache(char out[static PATH_MAX], const char *descriptor)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, descriptor, ".record"));
-    PL_TRY(make_dir(path));
+    PL_TRY(pl_store_make_dir(path));
     return realpath(path, out) ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
 }
 

@@ -58,6 +58,8 @@ bool pl_store_is_named(const char *descriptor, const char *name);
  * directory, and ends with the first error of `visit`. */
 PL_CHECKED pl_err pl_store_each_archived(const char *folder, const char *name,
                                          pl_err (*visit)(void *arg, const char *path), void *arg);
+/* Creates a private directory durably, unless it exists. */
+PL_CHECKED pl_err pl_store_make_dir(const char *path);
 /* Creates keys/ if it is missing, and with `cache` also keys/.records/. */
 PL_CHECKED pl_err pl_store_create(const char *folder, bool cache);
 /* Creates this file of client/keys/pinned.c unless it exists, and sets `out` to its path. */

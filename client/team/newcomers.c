@@ -1,4 +1,5 @@
 #include "client/team/newcomers.h"
+#include "client/store/store.h"
 #include "client/vault_list/agents.h"
 #include "policy/team/annex.h"
 #include "policy/team/withdrawn.h"
@@ -7,7 +8,6 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define FOLDER      "/withdrawn"
 #define REFUSE(...) pl_hsm_explain(PL_FAIL(TEAM_CHANGE), __VA_ARGS__)
@@ -26,8 +26,8 @@ void pl_team_remember_withdrawn(const struct pl_team *team, const struct pl_rost
     if (!ids.n || pl_hsm_join(directory, team->folder, FOLDER) != PL_OK ||
         pl_hsm_join(path, directory, name) != PL_OK || pl_file_there(path))
         return;
-    (void)mkdir(directory, 0700);
-    (void)!pl_file_write(path, now->text, 0644, PL_FILE_REPLACE);
+    if (pl_store_make_dir(directory) == PL_OK)
+        (void)!pl_file_write(path, now->text, 0644, PL_FILE_REPLACE);
 }
 
 /* A file that is no earlier roster of this team says nothing. */

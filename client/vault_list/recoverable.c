@@ -14,6 +14,17 @@ static bool is_teams_alone(const struct pl_roster *roster, struct pl_span policy
            pl_policy_team_owner(p, roster->team) == pl_policy_group(p, PL_GROUP_OWNER);
 }
 
+static bool has_teams_profile(struct pl_span profiles)
+{
+    struct pl_span name, profile;
+    struct pl_json j;
+    pl_json_init(&j, profiles);
+    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
+        if (pl_json_member(profile, "team").n)
+            return true;
+    return false;
+}
+
 /* A policy without vault profiles gets the team's when its key is created. */
 bool pl_policy_forgets_backups(const struct pl_roster *roster, struct pl_span policy)
 {
@@ -22,7 +33,7 @@ bool pl_policy_forgets_backups(const struct pl_roster *roster, struct pl_span po
     if (!roster || !roster->m.custodians.n || pl_json_member(lifecycle, "recoverable").n)
         return false;
     const bool trusts_team = pl_json_member(lifecycle, "unlock").n || profiles.n <= strlen("{}") ||
-                             pl_span_contains(profiles, "{\"team\":\"");
+                             has_teams_profile(profiles);
     return trusts_team && is_teams_alone(roster, policy);
 }
 
