@@ -187,7 +187,8 @@ static void tell_mark(const struct page *p, const char *what, struct pl_span val
 /* A mark on a build that is no longer accepted has no effect, so a summary omits its removal. */
 static void tell_replaced(const struct page *p, size_t start)
 {
-    const struct pl_span was = pl_roster_replaced(p->was), is = pl_roster_replaced(p->is);
+    const struct pl_span was = pl_roster_replaced(p->was, PL_REPLACED_BUILDS),
+                         is = pl_roster_replaced(p->is, PL_REPLACED_BUILDS);
     const size_t before = p->w->n;
     if (pl_annex_lacks(p->was, PL_PART_ANNEX) || pl_annex_lacks(p->is, PL_PART_ANNEX))
         return;

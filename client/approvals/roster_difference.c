@@ -398,7 +398,7 @@ static void tell_annex(const struct page *p)
                                        ("/" PL_ANNEX_P256),
                                        ("/" PL_ANNEX_NUMBERED),
                                        ("/" PL_ANNEX_SAFE),
-                                       ("/" PL_ANNEX_REPLACED),
+                                       ("/" PL_REPLACED_BUILDS),
                                        ("/" PL_ANNEX_WITHDRAWN),
                                        ("/" PL_ANNEX_CUSTOMERS),
                                        NULL};

@@ -21,6 +21,7 @@ struct inquiry {
     const struct pl_chain *rosters;
     struct pl_crypto *crypto;
     uint8_t policy[32];
+    bool lacks_policy;                         /* the caller is an agent, and has given none */
     const struct pl_api_team_policy *of_agent; /* the caller's approved policy, or NULL */
     struct pl_hsm_key *key;
     bool accepted, refused, contradicted;
@@ -54,11 +55,12 @@ static pl_err compare_with_descriptor(struct inquiry *q, const struct pl_hsm_res
     return PL_OK;
 }
 
+/* An agent without a policy creates its keys under the default one. */
 static bool is_trusted(const struct inquiry *q, const struct pl_api_key_statement *m)
 {
     if (m->provenance == PL_API_PROVENANCE_UNAPPROVED)
         return false;
-    if (m->provenance != PL_API_PROVENANCE_MEMBER)
+    if (m->provenance != PL_API_PROVENANCE_MEMBER || q->lacks_policy)
         return true;
     if (!m->has_approved_policy)
         return false;
@@ -190,19 +192,24 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
 }
 
 /* Leaves q->rosters NULL if there is nothing to check: the team's vaults keep no provenance, or the
- * caller has no policy. */
+ * caller has no policy and is no agent. */
 static pl_err begin(struct inquiry *q, const struct pl_hsm *hsm, struct pl_bytes policy)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     const struct pl_anchor *anchor = hsm->anchor;
     pl_hsm_enter();
-    if (!policy.n || !anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
+    if (!anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
         return PL_OK;
     const struct pl_roster *roster = pl_anchor_roster(anchor);
     const char *owner = pl_roster_keys_owner(roster, pl_anchor_member(anchor, hsm->app));
+    if (!policy.n && !owner)
+        return PL_OK;
     q->rosters = &anchor->list->chain;
     q->of_agent = owner ? pl_roster_agents_policy(roster, PL_POLICY_TRANSIT, owner) : NULL;
+    q->lacks_policy = !policy.n;
     PL_TRY(pl_crypto_new(&q->crypto));
+    if (q->lacks_policy)
+        return PL_OK;
     PL_TRY(pl_team_fill(&text, pl_without_bom(pl_span_of(policy)), anchor->owner_sha256));
     return pl_policy_common(q->crypto, q->policy, pl_wr_span(&text));
 }

@@ -50,6 +50,17 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     return pl_parse_answer(&r->memory, kind, out, r->round.answer[0]);
 }
 
+/* A sole owner's source asks for no proof, so the word of any active copy will do. */
+static bool states_succession(const struct pl_custody *c, struct pl_span envelope,
+                              const struct pl_copy *source)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {};
+    struct pl_api_key_statement m;
+    if (pl_key_statement_read(&m, &memory, NULL, c->crypto, envelope) != PL_OK || !m.active)
+        return false;
+    return !c->plan.of_team || memcmp(m.predecessor, source->vault_id, sizeof(m.predecessor)) == 0;
+}
+
 /* With the word of the vault that has taken its place, a team's source needs no approval to delete
  * its copy. Without that word, the request is left to the key's policy. */
 static void show_successor(struct pl_jw *j, const struct pl_custody *c,
@@ -60,7 +71,7 @@ static void show_successor(struct pl_jw *j, const struct pl_custody *c,
         if (!pl_copy_stays(copy) || copy->state != PL_COPY_ACTIVE ||
             memcmp(copy->handle, source->handle, sizeof(copy->handle)) != 0 ||
             pl_shown_obtain(&shown, c, source, copy) != PL_OK ||
-            !pl_json_member(pl_json_member(shown.statement, "statement"), "active").n)
+            !states_succession(c, shown.statement, source))
             continue;
         pl_jw_put_raw(j, "shown", shown.statement);
         pl_jw_put_raw(j, "shown_by", shown.key_list);

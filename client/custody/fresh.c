@@ -88,6 +88,13 @@ pl_err pl_fresh_forget_lost(struct pl_custody *c)
                                   "no version was added, since vault %s does not answer and may be "
                                   "the only one with version %u; start that vault, or replace it",
                                   pl_short_id_of(copy->vault_id).text, (unsigned)lost);
+    PL_EACH_COPY(copy, p)
+        if (pl_copy_is_live(copy) && copy->version >= lost &&
+            (copy->leaving || copy->role == PL_ROLE_INCOMING))
+            return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
+                                  "no version was added, since only vault %s has version %u, and "
+                                  "its transfer is unfinished; run `pleiad repair`",
+                                  pl_short_id_of(copy->vault_id).text, (unsigned)lost);
     for (uint32_t version = lost; version; version = pl_fresh_after(&p->fresh, version))
         pl_fresh_set(&p->fresh, version, false);
     p->fresh.exposed = p->version = lost - 1;
@@ -189,7 +196,8 @@ static pl_err fetch_parcel(struct pl_api_rotate *m, struct pl_version_parcel *p,
 pl_err pl_fresh_complete_request(struct pl_api_rotate *m, struct pl_version_parcel *p,
                                  const struct pl_custody *c, const struct pl_copy *copy)
 {
-    if (!m->has_version || !pl_fresh_has(&c->plan.fresh, (uint32_t)m->version))
+    const bool passes_on = m->has_shown && !pl_plan_has_members(&c->plan) && is_supported(c);
+    if (!m->has_version || !(passes_on || pl_fresh_has(&c->plan.fresh, (uint32_t)m->version)))
         return PL_OK;
     if (copy == c->plan.generator) {
         m->has_fresh = m->fresh = true;

@@ -25,7 +25,8 @@ struct pl_version_parcel {
     struct pl_parsed memory;
 };
 void pl_version_parcel_free(struct pl_version_parcel *p);
-/* Completes the request that adds the next version at this copy, if that version is fresh. */
+/* Completes the request that adds the next version at this copy, if the copy may not derive it:
+ * because the version is fresh, or because the request shows another holder's statement. */
 PL_CHECKED pl_err pl_fresh_complete_request(struct pl_api_rotate *m, struct pl_version_parcel *p,
                                             const struct pl_custody *c, const struct pl_copy *copy);
 

@@ -396,6 +396,11 @@ static pl_err add_to_copies(struct pl_custody *c, struct call *call)
         return pl_hsm_explain(PL_FAIL(DENIED),
                               "the next version must be fresh, which takes the right to describe "
                               "the key; have its owner rotate it");
+    if (c->wanted.m.versions_due.n && pl_fresh_after(&c->plan.fresh, 0))
+        return pl_hsm_explain(
+            PL_FAIL(REPLICA_LAGS),
+            "no version was added, since a replica may lack a fresh one; have the "
+            "key's owner run `pleiad repair`");
     if (call->rotated->begun) /* an earlier attempt may have added it */
         return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
                               (unsigned)call->rotated->begun);

@@ -1,5 +1,6 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
+#include "client/vault_list/chain.h"
 #include "client/vault_list/team.h"
 #include "policy/team/annex.h"
 #include "private/creation.h"
@@ -45,8 +46,6 @@ static pl_err read_places(struct pl_view *v, const struct pl_hsm *hsm)
     return PL_OK;
 }
 
-static uint64_t serial_of(const struct pl_anchor *a) { return a->list ? a->list->m.serial : 0; }
-
 static pl_err read_anchor(struct pl_anchor **out, const struct pl_hsm *hsm)
 {
     const struct pl_span text = pl_wr_span(&hsm->anchor_text);
@@ -65,8 +64,8 @@ static bool lacks_annex(const struct pl_view *v)
 /* `a` is the newer one, which also differs if it has the annex or policies that `b` lacked. */
 static bool same_view(const struct pl_view *a, const struct pl_view *b)
 {
-    return serial_of(a->anchor) == serial_of(b->anchor) && a->places == b->places &&
-           lacks_annex(a) >= lacks_annex(b) &&
+    return pl_list_rank(a->anchor->list) == pl_list_rank(b->anchor->list) &&
+           a->places == b->places && lacks_annex(a) >= lacks_annex(b) &&
            pl_roster_lacks_policies(pl_anchor_roster(a->anchor)) >=
                pl_roster_lacks_policies(pl_anchor_roster(b->anchor)) &&
            memcmp(a->anchor->profile_sha256, b->anchor->profile_sha256,
@@ -78,7 +77,7 @@ static bool same_view(const struct pl_view *a, const struct pl_view *b)
 static bool is_news(const struct pl_hsm *hsm, const struct pl_view *v)
 {
     if (hsm->borrowed)
-        return serial_of(v->anchor) > serial_of(hsm->anchor);
+        return pl_list_rank(v->anchor->list) > pl_list_rank(hsm->anchor->list);
     return !hsm->view || !same_view(v, hsm->view);
 }
 

@@ -50,7 +50,7 @@ static void say_unused(struct pl_problem *p, const struct pl_health *h, const st
             if (is_run(h, r, v))
                 continue;
             pl_hex(hex, pl_span(v->want, v->n));
-            if (pl_span_contains(pl_roster_replaced(r), hex))
+            if (pl_span_contains(pl_roster_replaced(r, PL_REPLACED_BUILDS), hex))
                 say(p, resume, "the roster still accepts the replaced vault build %.16s", hex);
             else if (!*p->text && !r->customers.n)
                 say(p, "pleiad constellation update --build PROFILE",

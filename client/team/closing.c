@@ -7,22 +7,31 @@
 
 #include <string.h>
 
-pl_err pl_team_replaced(struct pl_bytes *out, const struct pl_team *team)
+pl_err pl_team_replaced(struct pl_bytes *out, const struct pl_team *team, const char *list)
 {
     pl_hsm_enter();
     PL_TRY(pl_team_require_annex(team));
-    *out = pl_bytes_of(pl_roster_replaced(pl_anchor_roster(team->anchor)));
+    *out = pl_bytes_of(pl_roster_replaced(pl_anchor_roster(team->anchor), list));
     return PL_OK;
 }
 
-pl_err pl_team_mark_replaced(struct pl_team *team, struct pl_bytes array)
+struct pl_leftovers pl_team_leftovers(const struct pl_team *team)
+{
+    const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    struct pl_leftovers found = {.former_config = pl_roster_accepts_former_config(r)};
+    for (size_t i = 0; i < r->m.vault_profiles.n; i++)
+        found.debug |= r->build[i].debug;
+    return found;
+}
+
+pl_err pl_team_mark_replaced(struct pl_team *team, const char *list, struct pl_bytes array)
 {
     const struct pl_span value =
         pl_span_is(pl_span_of(array), "[]") ? PL_LIT("") : pl_span_of(array);
     pl_hsm_enter();
-    if (pl_span_eq(value, pl_json_member(pl_team_draft_annex(team), PL_ANNEX_REPLACED)))
+    if (pl_span_eq(value, pl_json_member(pl_team_draft_annex(team), list)))
         return PL_OK;
-    return pl_team_draft_annex_member(team, PL_ANNEX_REPLACED, value);
+    return pl_team_draft_annex_member(team, list, value);
 }
 
 static pl_err sign(struct pl_roster **out, struct pl_crypto *c, const struct pl_api_roster *m,

@@ -91,7 +91,7 @@ static pl_err check_instance(const char *folder, const struct pl_team_state *s)
 pl_err pl_chains_agree(const struct pl_chain *a, const struct pl_chain *b)
 {
     struct pl_chain older PL_CLEANUP(pl_chain_free) = {0};
-    const struct pl_chain *newer = pl_chain_head(a)->m.serial > pl_chain_head(b)->m.serial ? a : b;
+    const struct pl_chain *newer = pl_chain_rank(a) > pl_chain_rank(b) ? a : b;
     PL_TRY(pl_chain_copy(&older, newer == a ? b : a));
     for (size_t i = pl_chain_from(newer, pl_chain_head(&older)->m.serial); i < newer->n; i++) {
         const pl_err e = pl_chain_extend(&older, newer->roster[i]);

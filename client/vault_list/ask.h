@@ -15,10 +15,10 @@ struct pl_broadcast {
     bool inspects;        /* without an anchor: connects PL_AS_INSPECTOR */
     bool redial;          /* wait for vaults that refuse the connection, while they are needed */
     unsigned deadline_ms; /* 0: 5000 */
-    /* When a list is requested: the anchor that it is for, and the highest serial that is known. A
+    /* When a list is requested: the anchor that it is for, and the highest rank that is known. A
      * newer list ends the call, and the caller frees it. */
     const struct pl_anchor *owner;
-    uint64_t serial;
+    uint64_t rank;
     char known[PL_ROSTER_TAG_SIZE]; /* a vault with this roster does not send it; may be empty */
     struct pl_vault_list *newer;
     const uint8_t *shunned; /* the digest of a roster that is not taken; may be NULL */

@@ -121,6 +121,21 @@ pl_err pl_team_list_extend(struct pl_vault_list **out, const struct pl_vault_lis
     return finish(out, &list);
 }
 
+static uint64_t rank(uint64_t serial, const struct pl_chain *chain)
+{
+    return (2 * serial) - pl_chain_ends_closing(chain);
+}
+
+uint64_t pl_chain_rank(const struct pl_chain *chain)
+{
+    return rank(pl_chain_head(chain)->m.serial, chain);
+}
+
+uint64_t pl_list_rank(const struct pl_vault_list *list)
+{
+    return list ? rank(list->m.serial, &list->chain) : 0;
+}
+
 /* ---- Files ----------------------------------------------------------------------------------- */
 
 pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
@@ -164,7 +179,7 @@ pl_err pl_chain_file_write(const char *path, const struct pl_vault_list *list)
     char closing[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(closing, path, CLOSING_SUFFIX));
     decided.n = pl_chain_decided(&list->chain);
-    if (decided.n == list->chain.n || pl_roster_is_upgraded(decided.roster[0])) {
+    if (!pl_chain_ends_closing(&list->chain) || pl_roster_is_upgraded(decided.roster[0])) {
         PL_TRY(pl_file_write(path, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE));
         (void)unlink(closing);
         return PL_OK;
@@ -188,7 +203,8 @@ pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c, 
     const uint8_t *team = pl_chain_head(&list->chain)->team;
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_team_chain_path(path, folder, team));
-    if (pl_team_list_load(&stored, c, team, path) == PL_OK && stored->m.serial >= list->m.serial)
+    if (pl_team_list_load(&stored, c, team, path) == PL_OK &&
+        pl_list_rank(stored) >= pl_list_rank(list))
         return PL_OK;
     return pl_chain_file_write(path, list);
 }

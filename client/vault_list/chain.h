@@ -8,6 +8,12 @@
 
 #include "client/vault_list/team.h"
 
+/* Orders chains by their last serials, and puts the quorum's roster after a closing one that has
+ * the same serial. */
+uint64_t pl_chain_rank(const struct pl_chain *chain);
+/* The same for a team's or a sole owner's list. It is 0 for NULL. */
+uint64_t pl_list_rank(const struct pl_vault_list *list);
+
 /* `out` is an empty writer for PL_CHAIN_BYTES. */
 PL_CHECKED pl_err pl_chain_file_read(struct pl_wr *out, const char *path);
 /* It also writes a sole owner's list. */

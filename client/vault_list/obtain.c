@@ -39,17 +39,12 @@ static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
     const struct pl_roster *head = pl_chain_head(&list->chain);
     if (head && b->shunned && memcmp(head->sha256, b->shunned, sizeof(head->sha256)) == 0)
         return PL_OK;
-    /* The quorum's roster has overridden the closing roster that the caller knows. */
-    const struct pl_roster *known = pl_anchor_hosts(b->owner);
-    PL_REQUIRE(!head || !known || head->m.serial != known->m.serial ||
-                   memcmp(head->sha256, known->sha256, sizeof(head->sha256)) == 0,
-               ROSTER_FORK);
-    if (list->m.serial <= b->serial) {
+    if (pl_list_rank(list) <= b->rank) {
         b->same += head && memmem(body.p, body.n, head->statement.p, head->statement.n);
         return PL_OK;
     }
     pl_vault_list_free(&b->newer);
-    b->serial = list->m.serial;
+    b->rank = pl_list_rank(list);
     b->newer = list;
     list = NULL;
     return PL_OK;
@@ -111,7 +106,7 @@ struct search {
     size_t addresses;
     char path[96];
     char saved[SOURCE_SIZE]; /* the file for the newest list; "": none */
-    uint64_t stored;         /* the highest serial in any of the app's files */
+    uint64_t stored;         /* the highest rank in any of the app's files */
     bool redial;             /* nothing else has helped, so the vaults may be starting */
     bool is_starting;        /* a vault has said that it will serve soon */
     bool lacks_policies;     /* the roster is confirmed, but its supplement has not come */
@@ -135,6 +130,8 @@ static uint64_t known_serial(const struct search *s)
     return s->anchor->list ? s->anchor->list->m.serial : 0;
 }
 
+static uint64_t known_rank(const struct search *s) { return pl_list_rank(s->anchor->list); }
+
 static void add_address(struct search *s, struct pl_span address)
 {
     for (size_t i = 0; i < s->addresses; i++)
@@ -149,7 +146,7 @@ static void add_address(struct search *s, struct pl_span address)
 static pl_err consider(struct search *s, struct pl_vault_list **list)
 {
     struct pl_vault_list *newer = *list;
-    if (!newer || newer->m.serial <= known_serial(s))
+    if (pl_list_rank(newer) <= known_rank(s))
         return PL_OK;
     *list = NULL;
     return pl_anchor_follow(s->anchor, s->app, newer);
@@ -180,7 +177,7 @@ static pl_err add_source(struct search *s, const char *source)
         s->why = e;
         snprintf(s->detail, sizeof(s->detail), "%.*s", (int)sizeof(s->detail) - 1, source);
     }
-    s->stored = list && list->m.serial > s->stored ? list->m.serial : s->stored;
+    s->stored = pl_list_rank(list) > s->stored ? pl_list_rank(list) : s->stored;
     return consider(s, &list);
 }
 
@@ -201,7 +198,7 @@ static pl_err read_saved(struct search *s)
         pl_app_say(s->app, s->saved, "`pleiad join` replaces this file");
         return e;
     }
-    s->stored = list ? list->m.serial : 0;
+    s->stored = pl_list_rank(list);
     return consider(s, &list);
 }
 
@@ -241,7 +238,7 @@ static pl_err request_list(struct search *s, struct pl_broadcast *b)
     b->path = s->path;
     b->redial = s->redial && (b->anchor || !s->anchor->list);
     b->owner = s->anchor;
-    b->serial = known_serial(s);
+    b->rank = known_rank(s);
     return pl_broadcast_run(b, s->app);
 }
 
@@ -358,16 +355,16 @@ static pl_err search(struct search *s)
     s->why = has_rosters(s) ? PL_FAIL(ROSTER_NONE) : PL_FAIL(VAULT_LIST_NONE);
     PL_TRY(read_sources(s));
     for (unsigned round = 0; round < ROUNDS; round++) {
-        const uint64_t serial = known_serial(s);
-        if (serial > 0)
+        const uint64_t rank = known_rank(s);
+        if (rank > 0)
             PL_TRY(confirm(s));
         if (s->why == PL_OK)
             break;
-        if (known_serial(s) == serial)
+        if (known_rank(s) == rank)
             PL_TRY(discover(s));
-        if (known_serial(s) == serial && (s->redial || is_hurried(s)))
+        if (known_rank(s) == rank && (s->redial || is_hurried(s)))
             break;
-        s->redial = known_serial(s) == serial;
+        s->redial = known_rank(s) == rank;
     }
     return PL_OK;
 }
@@ -391,7 +388,7 @@ static pl_err search_patiently(struct search *s)
 static pl_err search_again(struct search *s)
 {
     const struct pl_roster *head = pl_anchor_hosts(s->anchor);
-    if (!head || head->m.serial <= s->stored || !s->contested)
+    if (!head || known_rank(s) <= s->stored || !s->contested)
         return PL_OK;
     s->shuns = true;
     memcpy(s->shunned, head->sha256, sizeof(s->shunned));
@@ -420,7 +417,7 @@ static pl_err obtain(struct search *s)
     const pl_err e = search_with_policies(s);
     /* The vaults drop a roster's annex for the next one's, which may have come meanwhile. */
     PL_TRY(s->lacks_policies ? search_with_policies(s) : e);
-    if (s->why == PL_OK && s->settled && *s->saved && known_serial(s) > s->stored)
+    if (s->why == PL_OK && s->settled && *s->saved && known_rank(s) > s->stored)
         (void)!pl_chain_file_write(s->saved, a->list);
     a->unconfirmed = s->why != PL_OK && a->is_folders && a->list && has_required_roster(s);
     pl_app_say(s->app, s->why == PL_OK || a->unconfirmed ? "" : s->detail, "");

@@ -178,16 +178,37 @@ void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max)
     pl_code_need(k, ids->n % HOLDER_BYTES == 0);
 }
 
-bool pl_copies_known(const struct copies *c) { return c->holders.n > 0 || c->kept; }
+static bool has_predecessor(const struct copies *c)
+{
+    return !pl_span_zero(PL_ARR(c->predecessor.vault_id));
+}
+
+bool pl_copies_known(const struct copies *c)
+{
+    return c->holders.n > 0 || c->kept || has_predecessor(c);
+}
 
 void pl_code_copies(struct coder *k, struct copies *c)
 {
+    enum { KEPT = 1, PREDECESSOR = 2 };
+    uint8_t flags = (c->kept ? KEPT : 0) | (has_predecessor(c) ? PREDECESSOR : 0);
     pl_code_ids(k, &c->holders, HOLDERS_MAX);
-    pl_code_flag(k, &c->kept);
+    pl_code_u8(k, &flags);
+    pl_code_need(k, flags <= (KEPT | PREDECESSOR));
+    if (!k->w)
+        c->kept = flags & KEPT;
+    if (flags & PREDECESSOR) {
+        pl_code_bytes(k, c->predecessor.vault_id, sizeof(c->predecessor.vault_id));
+        pl_code_u64(k, &c->predecessor.born);
+        pl_code_need(k, has_predecessor(c) && c->predecessor.born <= PL_U53_MAX);
+    }
     pl_code_need(k, pl_copies_known(c));
 }
 
-enum { ANNEX_COPIES = 1, ANNEX_HEAD_BYTES = 16 + HOLDERS_MAX * HOLDER_BYTES };
+enum {
+    ANNEX_COPIES = 1,
+    ANNEX_HEAD_BYTES = 16 + HOLDERS_MAX * HOLDER_BYTES + sizeof(struct predecessor),
+};
 
 static void write_annex(struct pl_wr *w, struct copies *c, struct pl_span uses)
 {

@@ -110,9 +110,10 @@ static void state_provenance(struct pl_api_key_statement *m, char name[static PL
     m->has_approved_policy = *name != '\0' && !m->has_kv;
     m->approved_policy = name;
     m->has_provenance = true;
-    m->provenance = !p->by               ? PL_API_PROVENANCE_EARLIER
-                    : p->by == BY_QUORUM ? PL_API_PROVENANCE_QUORUM
-                                         : PL_API_PROVENANCE_MEMBER;
+    m->provenance = !p->by                   ? PL_API_PROVENANCE_EARLIER
+                    : p->by == BY_QUORUM     ? PL_API_PROVENANCE_QUORUM
+                    : p->by == BY_UNAPPROVED ? PL_API_PROVENANCE_UNAPPROVED
+                                             : PL_API_PROVENANCE_MEMBER;
 }
 
 /* Whoever runs the vault can still undo its last change. */
@@ -153,6 +154,10 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
     m.frozen_at = env->now.earliest_s;
     m.has_challenge = t->call.has_challenge;
     m.has_active = m.active = m.has_challenge && pl_record_state(r, t->since) == PL_STATE_ACTIVE;
+    m.has_predecessor = m.has_predecessor_index =
+        m.active && !pl_span_zero(PL_ARR(r->predecessor.vault_id));
+    memcpy(m.predecessor, r->predecessor.vault_id, sizeof(m.predecessor));
+    m.predecessor_index = r->predecessor.born;
     memcpy(m.challenge, t->call.challenge, sizeof(m.challenge));
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};

@@ -63,9 +63,14 @@ struct typed {
 
 /* Who stands behind a key that a team with an annex created; all zeros for any other key. It is
  * stored and sent as these 32 bytes. */
-enum { BY_MEMBER = 1, BY_QUORUM = 2, BY_KV_WRITER = 3 /* in any team; see kv_key.h */ };
+enum {
+    BY_MEMBER = 1,
+    BY_QUORUM = 2,
+    BY_KV_WRITER = 3,  /* in any team; see kv_key.h */
+    BY_UNAPPROVED = 4, /* by a member of an upgraded team for agents, under no approved policy */
+};
 struct provenance {
-    uint8_t by; /* BY_QUORUM also once the quorum has changed its policy */
+    uint8_t by; /* BY_QUORUM also once the quorum has accepted it; see update.c */
     /* The name of the approved policy of its creation, padded with zeros. A KV key has the start of
      * that policy's digest instead, because the quorum can give the name to another policy. */
     char policy[31];
@@ -106,13 +111,19 @@ struct birth {
 void pl_code_birth(struct coder *k, struct birth *b);
 
 enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
+/* The copy that was handed over to make this one, in an upgraded team; otherwise all zeros. */
+struct predecessor {
+    uint8_t vault_id[HOLDER_BYTES];
+    uint64_t born; /* as in its record */
+};
 /* What a vault knows of copies of a key outside its record. */
 struct copies {
     struct pl_span holders; /* the ids of the other vaults that hold a replica */
     bool kept;              /* a key that was derived from it became a key of its own */
+    struct predecessor predecessor;
 };
 bool pl_copies_known(const struct copies *c);
-/* vec holders; the byte 1 if a child was kept, and otherwise 0 */
+/* vec holders; u8 (1: a child was kept; plus 2: {32 predecessor's vault, u64 its `born`}) */
 void pl_code_copies(struct coder *k, struct copies *c);
 /* A vec of vault ids. */
 void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max);
@@ -253,6 +264,7 @@ struct record {
     struct policy_ref *policy;
     uint8_t creator[32]; /* SPKI hash of the connection that made it */
     struct birth birth;
+    struct predecessor predecessor;
     struct pl_interval created;
     int64_t ends_s;           /* when a prepared, deleted or revived copy lapses at the latest */
     uint64_t born;            /* index of the CREATE entry: order of lists */

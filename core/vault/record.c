@@ -33,7 +33,7 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
 
 struct copies pl_record_copies(const struct record *r)
 {
-    return (struct copies){.holders = pl_record_holders(r), .kept = r->kept};
+    return (struct copies){.holders = pl_record_holders(r), .kept = r->kept, .predecessor = r->predecessor};
 }
 
 static void set_holders(struct record *r, struct pl_span holders)
@@ -47,6 +47,7 @@ void pl_record_set_copies(struct record *r, const struct copies *c)
 {
     set_holders(r, c->holders);
     r->kept = c->kept;
+    r->predecessor = c->predecessor;
 }
 
 struct record *pl_record_copy(const struct record *r, struct pl_span staged, struct pl_span holders)

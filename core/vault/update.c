@@ -69,7 +69,7 @@ static uint64_t team_agrees(const struct pl_turn *t, const struct pl_env *env)
 static bool accepts_key(const struct pl_turn *t)
 {
     const struct provenance *p = &t->record->birth.provenance;
-    if (p->by != BY_MEMBER)
+    if (p->by != BY_MEMBER && p->by != BY_UNAPPROVED)
         return false;
     return p->policy[0] || pl_roster_template(t->roster, t->next->common) ||
            !pl_policy_reaches_agents(t->policy->policy, t->roster, NULL);

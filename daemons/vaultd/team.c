@@ -12,7 +12,8 @@
 
 enum { CHAIN_BYTES = 768 * 1024, ROSTER_WORK = 16, STATUS_DIFFERS = 412 };
 
-static const char query_name[] = "?roster=";
+/* The mark before a serial says that the vault has a closing roster under it. */
+static const char query_name[] = "?roster=", closing_mark[] = "c";
 
 /* Whether `text` starts with `prefix`, which is then removed. */
 static bool skip(struct pl_span *text, const char *prefix)
@@ -33,6 +34,7 @@ pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *
     const struct pl_roster *r = pl_chain_head(pl_vault_rosters(vd->vault));
     const pl_err e = r ? pl_vault_claimed(out->sha256, vd->vault, c) : PL_OK;
     out->serial = r ? r->m.serial : 0;
+    out->is_closing = pl_chain_ends_closing(pl_vault_rosters(vd->vault));
     out->takes_holds = pl_roster_takes_holds(r);
     pthread_mutex_unlock(&vd->mutex);
     return e;
@@ -40,12 +42,16 @@ pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *
 
 unsigned team_work(size_t bytes) { return bytes > PL_ROSTER_BYTES ? (unsigned)(bytes >> 14) : 0; }
 
-/* Appends the roster that follows this serial, if there is one. */
-static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial)
+/* Appends the roster that another vault needs after the one with this serial, if there is one. The
+ * quorum's roster with the same serial takes the place of a closing one. */
+static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial, bool is_closing)
 {
     pthread_mutex_lock(&vd->mutex);
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
-    const size_t at = pl_chain_from(chain, serial + 1);
+    size_t at = pl_chain_from(chain, serial);
+    if (at < chain->n && chain->roster[at]->m.serial == serial &&
+        (!is_closing || pl_roster_is_closing(chain->roster[at])))
+        at++;
     struct pl_roster *next = at < chain->n ? chain->roster[at] : NULL;
     if (next)
         next->refs++;
@@ -77,8 +83,11 @@ static pl_err adopt(struct vaultd *vd, struct pl_crypto *c, struct pl_span text,
     struct generation_job job = {.vd = vd, .c = c};
     pl_err e = generation_prepare(&job, r);
     pthread_mutex_lock(&vd->mutex);
+    const struct pl_roster *before = pl_chain_head(pl_vault_rosters(vd->vault));
     e = e == PL_OK ? pl_vault_adopt_roster(vd->vault, c, &vd->log, r, vaultd_now(vd)) : e;
-    const bool is_new = e == PL_OK && atomic_exchange(&vd->roster_serial, serial) != serial;
+    const bool is_new = e == PL_OK && pl_chain_head(pl_vault_rosters(vd->vault)) != before;
+    if (is_new)
+        atomic_store(&vd->roster_serial, serial);
     e = e == PL_OK ? generation_begin(&job) : e;
     *out_wait = pl_vault_roster_wait(vd->vault);
     pl_roster_put(r);
@@ -184,8 +193,8 @@ pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *cla
         PL_TRY(pl_roster_claim_sign(c, signature, g ? &g->key : &vd->keys->use[PL_USE_LOG],
                                     s.sha256, head));
         pl_b64u(text, PL_ARR(signature));
-        snprintf(claim->query, sizeof(claim->query), "%s%llu.%s", query_name,
-                 (unsigned long long)s.serial, text);
+        snprintf(claim->query, sizeof(claim->query), "%s%s%llu.%s", query_name,
+                 s.is_closing ? closing_mark : "", (unsigned long long)s.serial, text);
     }
     memcpy(claim->sha256, s.sha256, sizeof(s.sha256));
     claim->size = head->size;
@@ -215,11 +224,14 @@ static bool claimant(struct pl_pub *out, struct vaultd *vd, const struct pl_note
 }
 
 /* Returns the serial that the query claims, or 0. */
-static uint64_t read_claim(uint8_t out[static PL_ROSTER_CLAIM_BYTES], struct pl_span query)
+static uint64_t read_claim(uint8_t out[static PL_ROSTER_CLAIM_BYTES], bool *out_closing,
+                           struct pl_span query)
 {
     const size_t digits = PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES);
     uint64_t serial;
-    const bool reads = skip(&query, query_name) && query.n >= digits + 2 &&
+    const bool is_named = skip(&query, query_name);
+    *out_closing = is_named && skip(&query, closing_mark);
+    const bool reads = is_named && query.n >= digits + 2 &&
                        pl_undecimal(&serial, pl_span(query.p, query.n - digits - 1)) == PL_OK &&
                        pl_unb64u_exact(out, PL_ROSTER_CLAIM_BYTES,
                                        pl_span_sub(query, query.n - digits, digits)) == PL_OK;
@@ -231,7 +243,9 @@ bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign
 {
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
     uint8_t claim[PL_ROSTER_CLAIM_BYTES];
-    const uint64_t generation = countersign_asked(&query), theirs = read_claim(claim, query);
+    bool is_closing;
+    const uint64_t generation = countersign_asked(&query);
+    const uint64_t theirs = read_claim(claim, &is_closing, query);
     struct team_state ours;
     struct pl_pub key;
     if (!team_configures(w->vd))
@@ -246,8 +260,7 @@ bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign
         (theirs == 0 ||
          pl_roster_claim_holds(w->env.crypto, claim, &key, ours.sha256, &x->r.checkpoint.head)))
         return false;
-    if (theirs < ours.serial)
-        put_next(&next, w->vd, theirs);
+    put_next(&next, w->vd, theirs, is_closing);
     struct pl_api_roster_status m = {.has_holds = theirs == ours.serial && ours.takes_holds,
                                      .has_next = next.n > 0,
                                      .next = pl_wr_span(&next),
@@ -272,14 +285,14 @@ pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypt
     PL_TRY(pl_api_read_roster_status(&m, &in));
     const uint64_t ours = atomic_load(&vd->roster_serial);
     /* The answer to another request may have brought the same or a later one meanwhile. */
-    if (m.has_next && m.serial > ours)
-        return adopt(vd, c, m.next, &wait);
-    if (m.has_next)
-        return PL_OK;
+    if (m.has_next) {
+        const pl_err e = m.serial >= ours ? adopt(vd, c, m.next, &wait) : PL_OK;
+        return pl_err_code(e) == PL_E_ROSTER_STALE ? PL_OK : e;
+    }
     if (m.has_holds && m.serial == ours && memcmp(m.holds, claimed, sizeof(m.holds)) != 0)
         return holds_begin_exchange(out, vd);
     *out = (struct team_errand){ERRAND_ROSTER, pl_wr_heap(PL_SUPPLEMENTED_BYTES)};
-    put_next(&out->body, vd, m.serial);
+    put_next(&out->body, vd, m.serial, false);
     PL_REQUIRE(out->body.n > 0, ROSTER_FORK);
     return pl_wr_end(&out->body);
 }

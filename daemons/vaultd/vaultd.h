@@ -533,7 +533,7 @@ void team_start(struct vaultd *vd);            /* once the log is replayed */
 /* What vaults must agree on to cosign for each other. */
 struct team_state {
     uint64_t serial; /* of the newest roster; 0: there is none, or the team does not configure */
-    bool takes_holds;
+    bool is_closing, takes_holds;
     uint8_t sha256[32]; /* pl_vault_claimed() */
 };
 PL_CHECKED pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *c);

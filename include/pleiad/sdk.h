@@ -260,9 +260,9 @@ PL_API_CHECKED pl_err pl_hsm_owner_key(struct pl_hsm_key **out, struct pl_hsm *h
                                        struct pl_bytes grant, struct pl_bytes descriptor);
 /* Asks the key's vaults whether one member can have planted it for the users of `policy`, which is
  * given as in a pl_hsm_key_spec. It succeeds if one of that policy's apps or clients created the
- * key under it, if the quorum created the key or has changed its policy, or if the key predates the
- * team's upgrade. Otherwise it returns DENIED, or the error of vaults that cannot be reached. It
- * checks nothing unless an upgraded team has approved `policy`. */
+ * key under it, if the quorum created the key or has given it an approved policy, or if the key
+ * predates the team's upgrade. Otherwise it returns DENIED, or the error of vaults that cannot be
+ * reached. It checks nothing unless the team is upgraded. */
 PL_API_CHECKED pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy);
 /* Releases the handle; calls that are in flight still complete. NULL is allowed. */
 PL_API void pl_hsm_key_close(struct pl_hsm_key *key);

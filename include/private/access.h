@@ -56,8 +56,8 @@ bool pl_approval_ends_pins(const struct pl_approval *a);
 [[nodiscard]] pl_err pl_approval_check_pins(const struct pl_approval *a,
                                             const struct pl_health *inventory);
 
-/* Whether the team is upgraded, but no roster that `hsm` knows has approved this policy, so that
- * pl_hsm_key_check_provenance() accepts every key. It contacts no vault. */
+/* Whether the team is upgraded, but no roster that `hsm` knows has approved this policy. It
+ * contacts no vault. */
 bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy);
 
 /* For a program that keeps a team's key open, after pl_hsm_sync(). The handle then requires the

@@ -5,7 +5,6 @@
 #include "private/closing.h"
 #include "private/upgrade.h"
 #include "tools/constellation/terms.h"
-#include "tools/constellation/tpms.h"
 
 #include <string.h>
 
@@ -102,7 +101,7 @@ static pl_err choose(struct pl_wr *out, const struct profiles *profiles, struct 
 {
     struct pl_bytes marked;
     *out = pl_wr_heap(TEXT_BYTES);
-    PL_TRY(pl_team_replaced(&marked, choice.c->team.team));
+    PL_TRY(pl_team_replaced(&marked, choice.c->team.team, PL_REPLACED_BUILDS));
     choice.marked = pl_span(marked.p, marked.n);
     struct pl_jw w = pl_jw(out);
     pl_jw_open(&w, '[');
@@ -116,7 +115,41 @@ static pl_err mark(const struct profiles *next, struct choice choice, chooser *c
 {
     struct pl_wr values PL_CLEANUP(pl_wr_free) = {};
     PL_TRY(choose(&values, next, choice, chooses));
-    return pl_team_mark_replaced(choice.c->team.team, (struct pl_bytes){values.p, values.n});
+    return pl_team_mark_replaced(choice.c->team.team, PL_REPLACED_BUILDS,
+                                 (struct pl_bytes){values.p, values.n});
+}
+
+/* Writes a JSON array of the profiles' machines on which no vault stays, and which the roster in
+ * force marks if `only_marked`. Free *out in any case. */
+static pl_err choose_machines(struct pl_wr *out, const struct profiles *profiles,
+                              const struct constellation *c, bool only_marked)
+{
+    struct pl_bytes marked;
+    struct pl_span machine;
+    struct pl_json j;
+    *out = pl_wr_heap(TEXT_BYTES);
+    PL_TRY(pl_team_replaced(&marked, c->team.team, PL_REPLACED_MACHINES));
+    struct pl_jw w = pl_jw(out);
+    pl_jw_open(&w, '[');
+    for (size_t i = 0; i < profiles->n; i++) {
+        pl_json_at(&j, pl_span_str(profiles->text[i]), "platforms");
+        for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &machine);) {
+            const bool is_marked = array_lists(pl_span(marked.p, marked.n), machine);
+            if ((is_marked || !only_marked) && !array_lists(pl_wr_span(out), machine) &&
+                terms_is_vacated(c, machine, is_marked))
+                pl_jw_raw(&w, machine);
+        }
+    }
+    pl_jw_close(&w, ']');
+    return pl_wr_end(out);
+}
+
+static pl_err mark_machines(const struct constellation *c, const struct profiles *next)
+{
+    struct pl_wr machines PL_CLEANUP(pl_wr_free) = {};
+    PL_TRY(choose_machines(&machines, next, c, false));
+    return pl_team_mark_replaced(c->team.team, PL_REPLACED_MACHINES,
+                                 (struct pl_bytes){machines.p, machines.n});
 }
 
 pl_err closing_mark_update(struct constellation *c, const struct profiles *next,
@@ -131,6 +164,7 @@ pl_err closing_mark_retirees(struct constellation *c, const struct profiles *nex
 {
     if (!pl_team_is_upgraded(c->team.team))
         return PL_OK;
+    PL_TRY(mark_machines(c, next));
     return mark(next, (struct choice){.c = c}, is_marked_or_retires);
 }
 
@@ -147,22 +181,6 @@ pl_err closing_finds_unused(bool *out, const struct constellation *c, const stru
 
 /* ---- The profiles after the change ----------------------------------------------------------- */
 
-static bool accepts_former_config(const struct tool_team *team)
-{
-    struct pl_span profile, root;
-    struct pl_json profiles, roots;
-    if (!tool_roster_field(team, "config").n)
-        return false;
-    pl_json_init(&profiles, tool_roster_field(team, "vault_profiles"));
-    for (pl_json_array(&profiles); pl_json_item(&profiles) && pl_json_raw(&profiles, &profile);) {
-        pl_json_at(&roots, profile, "config_root");
-        for (pl_json_array(&roots); pl_json_item(&roots) && pl_json_raw(&roots, &root);)
-            if (!pl_span_eq(root, tool_roster_field(team, "config")))
-                return true;
-    }
-    return false;
-}
-
 /* Whether the roster accepts anything that a closing roster may withdraw. It asks no vault. */
 static pl_err is_open(bool *out, const struct tool_team *team)
 {
@@ -170,8 +188,9 @@ static pl_err is_open(bool *out, const struct tool_team *team)
     struct pl_bytes marked;
     struct pl_span value;
     struct pl_json j;
-    PL_TRY(pl_team_replaced(&marked, team->team));
-    *out = accepts_former_config(team) || pl_span_contains(profiles, "\"debug\":true");
+    const struct pl_leftovers leftovers = pl_team_leftovers(team->team);
+    PL_TRY(pl_team_replaced(&marked, team->team, PL_REPLACED_BUILDS));
+    *out = leftovers.former_config || leftovers.debug;
     pl_json_init(&j, pl_span(marked.p, marked.n));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
         *out |= array_lists(profiles, value);
@@ -203,16 +222,27 @@ static bool may_have_former_config(const struct record *r)
     return false;
 }
 
+static pl_err add_without(struct profiles *out, struct pl_span profile, struct pl_span values,
+                          bool keeps_debug)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    PL_TRY(pl_profile_without(&text, profile, values, keeps_debug));
+    return text.n ? profiles_add_once(out, pl_wr_span(&text)) : PL_OK;
+}
+
 /* The roster's profiles without the previous configuration, and the machines that left with it. */
 static pl_err without_former_config(struct profiles *out, const struct constellation *c)
 {
     struct profiles copied PL_CLEANUP(profiles_free) = {};
+    struct pl_wr machines PL_CLEANUP(pl_wr_free) = {};
     if (c->pending || !*c->r.root || may_have_former_config(&c->r) ||
-        !accepts_former_config(&c->team))
+        !pl_team_leftovers(c->team.team).former_config)
         return profiles_copy(out, derive_profiles(c), NULL);
     PL_TRY(profiles_copy(&copied, derive_profiles(c), c->r.root));
-    PL_TRY(tpms_put(&copied, c));
-    return terms_narrow_each(out, c, &copied);
+    PL_TRY(choose_machines(&machines, &copied, c, pl_team_is_upgraded(c->team.team)));
+    for (size_t i = 0; i < copied.n; i++)
+        PL_TRY(add_without(out, pl_span_str(copied.text[i]), pl_wr_span(&machines), true));
+    return PL_OK;
 }
 
 /* If every vault serves, it also leaves out the chosen builds, and debug mode where no vault uses
@@ -227,12 +257,8 @@ static pl_err close_profiles(struct profiles *out, const struct constellation *c
     PL_TRY(without_former_config(&open, c));
     PL_TRY(choose(&ended, &open, (struct choice){.c = c}, ends));
     for (size_t i = 0; i < open.n; i++) {
-        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
         const struct pl_span profile = pl_span_str(open.text[i]);
-        PL_TRY(pl_profile_without(&text, profile, pl_wr_span(&ended),
-                                  terms_need_debug(c, profile, false)));
-        if (text.n)
-            PL_TRY(profiles_add_once(out, pl_wr_span(&text)));
+        PL_TRY(add_without(out, profile, pl_wr_span(&ended), terms_need_debug(c, profile, false)));
     }
     return PL_OK;
 }
@@ -257,6 +283,7 @@ pl_err closing_draft_upgrade(struct constellation *c)
     PL_TRY(close_profiles(&closed, c, !c->pending && all_serve(c), is_idle));
     if (!are_in_force(&closed, c))
         PL_TRY(roster_set_profiles(c, &closed));
+    PL_TRY(mark_machines(c, &closed));
     return mark(&closed, (struct choice){.c = c}, is_idle);
 }
 
@@ -342,7 +369,8 @@ static bool may_have_unseen_retiree(const struct constellation *c)
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {};
     struct pl_json j;
     int64_t date_s = 0, now_s = 0;
-    if (!accepts_former_config(&c->team) || record_setting(&c->r, "retired").n <= strlen("[]") ||
+    if (!pl_team_leftovers(c->team.team).former_config ||
+        record_setting(&c->r, "retired").n <= strlen("[]") ||
         configs_find(&previous, c, c->r.replaces))
         return false;
     pl_json_time(pl_json_at(&j, tool_roster(&c->team), "date"), &date_s);

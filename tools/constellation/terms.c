@@ -311,6 +311,17 @@ static bool has_departed(const struct constellation *c, struct pl_span machine, 
     return departed && knows_all_vaults(&c->r);
 }
 
+bool terms_is_vacated(const struct constellation *c, struct pl_span machine, bool is_marked)
+{
+    bool is_left = is_marked || knows_all_vaults(&c->r);
+    for (const struct member *v = c->r.member; v < c->r.member + c->r.members; v++) {
+        if (runs_on(v, machine) && !v->leaves)
+            return false;
+        is_left |= runs_on(v, machine);
+    }
+    return is_left;
+}
+
 /* Appends the profile's `platforms` without departed machines, and returns whether any is left.
  * The lists of enrolled TPMs are left to tpms_put(). */
 static bool put_remaining(struct pl_wr *out, const struct constellation *c, struct pl_span profile,

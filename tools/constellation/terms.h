@@ -18,6 +18,9 @@ PL_CHECKED pl_err terms_keep_each(struct profiles *out, const struct constellati
 PL_CHECKED pl_err terms_without_debug(struct pl_wr *out, struct pl_span profile);
 /* Whether a vault runs one of the profile's builds in debug mode, or may while it is silent. */
 bool terms_need_debug(const struct constellation *c, struct pl_span profile, bool with_retirees);
+/* Whether no vault stays on this machine of a profile. While the evidence of a vault that stays is
+ * unknown, that holds only for the machine of one that leaves, or if `is_marked` as replaced. */
+bool terms_is_vacated(const struct constellation *c, struct pl_span machine, bool is_marked);
 /* Appends the profile without what no vault needs any more: `debug`, and machines under
  * `platforms`. A running vault that leaves still counts if `with_retirees`. Nothing is withdrawn
  * while the evidence of a vault that stays is unknown, or from a list that would become empty. */

@@ -5,6 +5,7 @@
  *  2. Each host is updated in turn, and only while all the other vaults serve.
  *  3. The builds that the approval has replaced end (closing.h). */
 #include "platform/platform.h"
+#include "policy/team/closing.h"
 #include "private/closing.h"
 #include "private/customers.h"
 #include "private/upgrade.h"
@@ -177,7 +178,7 @@ static bool lacks_mark(const struct update *u)
 {
     struct pl_bytes marked;
     if (u->serving != u->c->r.members || !pl_team_is_upgraded(u->c->team.team) ||
-        pl_team_replaced(&marked, u->c->team.team) != PL_OK)
+        pl_team_replaced(&marked, u->c->team.team, PL_REPLACED_BUILDS) != PL_OK)
         return false;
     for (size_t i = 0; i < u->c->r.members; i++) {
         const struct build *runs = u->sight[i].runs.build;

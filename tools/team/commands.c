@@ -568,7 +568,8 @@ static const struct tool_opt join_opts[] = {
     {.name = "recovery",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "as a customer: write a recovery key, which restores secrets that lose their shares"},
+     .help = "as a customer: write a recovery key, which restores secrets that lose their shares; "
+             "`none` refuses one"},
     TOOL_MEMBER_KEY_OPT,
     TOOL_NO_PASSPHRASE_OPT,
     TOOL_HOME_OPT,

@@ -31,9 +31,9 @@ static bool has_element(struct pl_span array, struct pl_span wanted)
     return false;
 }
 
-struct pl_span pl_roster_replaced(const struct pl_roster *r)
+struct pl_span pl_roster_replaced(const struct pl_roster *r, const char *list)
 {
-    return pl_json_member(r->annex, PL_ANNEX_REPLACED);
+    return pl_json_member(r->annex, list);
 }
 
 bool pl_roster_accepts_former_config(const struct pl_roster *r)
@@ -45,15 +45,15 @@ bool pl_roster_accepts_former_config(const struct pl_roster *r)
     return false;
 }
 
-/* ---- Removing builds from a profile ---------------------------------------------------------- */
+/* ---- Removing values from a profile ---------------------------------------------------------- */
 
-/* Returns whether any value remains. */
+/* Returns false if it has removed the last value. */
 static bool put_remaining(struct pl_jw *w, struct pl_span listed, struct pl_span removed)
 {
     struct pl_span value;
     struct pl_json j;
     bool remains = false;
-    if (!is_array(listed)) {
+    if (!is_array(listed) || pl_span_is(listed, "[]")) {
         pl_jw_raw(w, listed);
         return !has_element(removed, listed);
     }
@@ -85,6 +85,12 @@ static bool put_measurements(struct pl_jw *w, struct pl_span measurements, struc
     return remains;
 }
 
+/* Whether this field of a profile accepts each value in its list. */
+static bool lists_values(const char *name)
+{
+    return strcmp(name, "config_root") == 0 || strcmp(name, "platforms") == 0;
+}
+
 pl_err pl_profile_without(struct pl_wr *out, struct pl_span profile, struct pl_span values,
                           bool keeps_debug)
 {
@@ -96,10 +102,14 @@ pl_err pl_profile_without(struct pl_wr *out, struct pl_span profile, struct pl_s
     pl_jw_open(&w, '{');
     pl_json_init(&j, profile);
     for (pl_json_object(&j); next_field(&f, &j);) {
-        if (strcmp(f.name, "measurements") == 0)
-            remains = put_measurements(&w, f.value, values);
-        else if (keeps_debug || strcmp(f.name, "debug") != 0)
+        if (strcmp(f.name, "measurements") == 0) {
+            remains &= put_measurements(&w, f.value, values);
+        } else if (lists_values(f.name)) {
+            pl_jw_key(&w, f.name);
+            remains &= put_remaining(&w, f.value, values);
+        } else if (keeps_debug || strcmp(f.name, "debug") != 0) {
             pl_jw_put_raw(&w, f.name, f.value);
+        }
     }
     pl_jw_close(&w, '}');
     PL_TRY(pl_json_end(&j));
@@ -150,7 +160,7 @@ static bool is_no_wider(const char *name, struct pl_span was, struct pl_span is)
 {
     if (strcmp(name, "measurements") == 0)
         return all_fields(was, is, is_sublist);
-    if (strcmp(name, "config_root") == 0 || strcmp(name, "platforms") == 0)
+    if (lists_values(name))
         return is_sublist(name, was, is);
     return pl_span_eq(was, is) || (strcmp(name, "debug") == 0 && !is.n);
 }
@@ -199,31 +209,59 @@ bool pl_roster_closes(const struct pl_roster *now, const struct pl_roster *next)
     return withdraws;
 }
 
-/* A change of the configuration also ends the machines and builds of the vaults that it removes,
- * which the roster no longer lists. */
+static void put_elements(struct pl_jw *w, struct pl_span array)
+{
+    struct pl_span element;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &element);)
+        pl_jw_raw(w, element);
+}
+
+/* Writes the JSON array of all that the roster has replaced in its profile with this index. */
+static pl_err write_replaced(struct pl_wr *out, const struct pl_roster *r, size_t profile)
+{
+    const struct pl_profile *build = &r->build[profile];
+    struct pl_jw w = pl_jw(out);
+    pl_jw_open(&w, '[');
+    put_elements(&w, pl_roster_replaced(r, PL_REPLACED_BUILDS));
+    put_elements(&w, pl_roster_replaced(r, PL_REPLACED_MACHINES));
+    for (size_t i = 0; r->m.has_config && i < build->config_roots; i++)
+        if (memcmp(build->config_root[i], r->m.config, sizeof(r->m.config)) != 0)
+            pl_jw_hex(&w, pl_span(build->config_root[i], sizeof(r->m.config)));
+    pl_jw_close(&w, ']');
+    return pl_wr_end(out);
+}
+
 pl_err pl_closing_check(const struct pl_roster *now, const struct pl_roster *next)
 {
     PL_REQUIRE(pl_roster_is_upgraded(now), ROSTER_QUORUM);
-    if (pl_roster_accepts_former_config(now) && !pl_roster_accepts_former_config(next))
-        return PL_OK;
     for (size_t i = 0; i < now->m.vault_profiles.n; i++) {
+        struct pl_wr replaced PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
         struct pl_wr kept PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
-        PL_TRY(
-            pl_profile_without(&kept, now->m.vault_profiles.v[i], pl_roster_replaced(now), false));
+        PL_TRY(write_replaced(&replaced, now, i));
+        PL_TRY(pl_profile_without(&kept, now->m.vault_profiles.v[i], pl_wr_span(&replaced), false));
         PL_REQUIRE(!kept.n || covers(next, pl_wr_span(&kept)), ROSTER_QUORUM);
     }
     return PL_OK;
 }
 
+bool pl_roster_is_closing(const struct pl_roster *r)
+{
+    return r->envelopes.n && !pl_roster_is_quorum(r, pl_roster_signers(r, r));
+}
+
 size_t pl_chain_decided(const struct pl_chain *chain)
 {
     size_t n = chain->n;
-    for (; n > 1; n--) {
-        const struct pl_roster *r = chain->roster[n - 1];
-        if (!r->envelopes.n || pl_roster_is_quorum(r, pl_roster_signers(r, r)))
-            break;
-    }
+    while (n > 1 && pl_roster_is_closing(chain->roster[n - 1]))
+        n--;
     return n;
+}
+
+bool pl_chain_ends_closing(const struct pl_chain *chain)
+{
+    return pl_chain_decided(chain) < chain->n;
 }
 
 void pl_chain_fence(uint64_t *out_serial, uint8_t out_sha256[static 32],

@@ -90,7 +90,8 @@ static void adopt(struct pl_turn *t, const struct parcel *p, const uint8_t *self
     t->change.created = p->created;
     t->change.frozen = p->frozen;
     pl_holders_add_all(&t->transfer.there, p->copies.holders, pl_span(self, HOLDER_BYTES));
-    t->change.copies = (struct copies){pl_holders_span(&t->transfer.there), p->copies.kept};
+    t->change.copies = p->copies;
+    t->change.copies.holders = pl_holders_span(&t->transfer.there);
     t->received = true;
 }
 

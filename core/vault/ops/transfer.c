@@ -5,6 +5,7 @@
  */
 #include "policy/transfer.h"
 #include "policy/backup/unlock.h"
+#include "policy/team/annex.h"
 #include "vault/team/application.h"
 #include "vault/data_owner.h"
 #include "vault/ops/fresh.h"
@@ -204,17 +205,23 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
 {
     uint8_t born[8];
     struct pl_wr index = pl_wr_fixed(born, sizeof(born));
-    struct parcel head = {.birth = t->transfer.birth,
-                          .created = r->created,
-                          .frozen = r->state == PL_STATE_FROZEN,
-                          .has_fresh_version = pl_record_has_fresh_version(r),
-                          .copies = {pl_holders_span(&t->transfer.there), r->kept},
-                          .uses = pl_wr_span(&t->transfer.uses)};
+    struct parcel head = {
+        .birth = t->transfer.birth,
+        .created = r->created,
+        .frozen = r->state == PL_STATE_FROZEN,
+        .has_fresh_version = pl_record_has_fresh_version(r),
+        .copies = {.holders = pl_holders_span(&t->transfer.there), .kept = r->kept},
+        .uses = pl_wr_span(&t->transfer.uses)};
     pl_wr_be64(&index, r->born);
     const struct pl_span parts[] = {PL_LIT("pleiad parcel id 1"), PL_ARR(env->self->vault_id),
                                     PL_ARR(r->handle), PL_ARR(born)};
     PL_TRY(pl_sha256(env->crypto, head.id, parts, 4));
     memcpy(head.handle, r->handle, sizeof(head.handle));
+    if (t->call.op == PL_OP_HAND_OVER && pl_roster_is_upgraded(t->roster) &&
+        pl_roster_vault(t->roster, t->act.params.to_vault)) {
+        memcpy(head.copies.predecessor.vault_id, env->self->vault_id, HOLDER_BYTES);
+        head.copies.predecessor.born = r->born;
+    }
     PL_TRY(pl_parcel_stamp(&head, t, env, r));
     pl_code_parcel(&(struct coder){.w = out}, &head);
     PL_TRY(put_material(out, env, r));

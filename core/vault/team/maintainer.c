@@ -1,6 +1,7 @@
 /* The requests that exist only for a team's repairs. A maintainer's rights are in
  * policy/team/team.c and pl_facts_exceed_role(). */
 #include "attest/carrier.h"
+#include "policy/team/annex.h"
 #include "vault/member/member.h"
 #include "vault/team/superseded.h"
 #include "vault/team/team.h"
@@ -54,8 +55,9 @@ static pl_err read_shown(struct pl_api_key_statement *out, const struct pl_turn 
     return PL_OK;
 }
 
-/* The caller must have no influence on the new version, so it has to be a derived one. A member
- * with another membership may have that number from a fresh epoch. */
+/* The caller must have no influence on the new version. A member with another membership may have
+ * that number from a fresh epoch. A replica's statement does not say whether a version is fresh, so
+ * wherever it can be, the version has to come in a parcel. */
 pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct typed *typed = &t->record->birth.typed;
@@ -67,10 +69,13 @@ pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->next_version && !t->has_seed && shown.version >= t->next_version &&
                    memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0,
                ROTATE_VERSION);
-    PL_TRY(typed->threshold ? pl_member_read(&own, t->record) : PL_OK);
-    PL_REQUIRE(typed->threshold ? memcmp(own.digest, shown.membership, sizeof(own.digest)) == 0
-                                : typed->replicated,
-               ROTATE_VERSION);
+    if (typed->threshold) {
+        PL_TRY(pl_member_read(&own, t->record));
+        PL_REQUIRE(memcmp(own.digest, shown.membership, sizeof(own.digest)) == 0, ROTATE_VERSION);
+    } else {
+        PL_REQUIRE(typed->replicated && (t->fresh.parcel.n || !pl_roster_is_upgraded(t->roster)),
+                   ROTATE_VERSION);
+    }
     t->facts.restores = true;
     return PL_OK;
 }
@@ -123,8 +128,8 @@ bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
            memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0;
 }
 
-/* The challenge shows that the other copy was active after this one's hand-over. Otherwise one
- * administrator could have two copies vouch for each other's deletion. Each copy's policy has its
+/* Only the copy that this one has become can vouch for it, so a hand-over never leaves fewer
+ * copies. The challenge shows that it was active after the hand-over. Each copy's policy has its
  * own hash, so those are not compared. */
 void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env)
 {
@@ -134,6 +139,8 @@ void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env)
         return;
     t->facts.restores =
         shown.active && shown.has_challenge && is_own_challenge(shown.challenge, env, r) &&
+        memcmp(shown.predecessor, env->self->vault_id, sizeof(shown.predecessor)) == 0 &&
+        shown.predecessor_index == r->born &&
         memcmp(shown.handle, r->handle, sizeof(shown.handle)) == 0 &&
         memcmp(shown.commitment, r->birth.commitment, sizeof(shown.commitment)) == 0 &&
         shown.version >= r->birth.typed.versions;

@@ -80,7 +80,9 @@ static const char *application_of(const struct record *r, const struct pl_roster
     if (*name)
         return listed_application(roster, name);
     const char *template = pl_roster_template(roster, r->policy->common);
-    if (template || r->birth.provenance.by == BY_MEMBER || pl_policy_reference(r->policy->policy))
+    const uint8_t by = r->birth.provenance.by;
+    if (template || by == BY_MEMBER || by == BY_UNAPPROVED ||
+        pl_policy_reference(r->policy->policy))
         return template;
     return PL_UNNAMED_APPLICATION;
 }

@@ -3,7 +3,7 @@
  *
  *  - An application freezes a share that it may export and reshare.
  *  - An administrator or maintainer deletes a share that only its application has frozen.
- *  - They also delete a copy that was handed over, if another vault has had it active since then.
+ *  - They also delete a copy that was handed over, if the target has had it active since then.
  *
  * A deleted copy can be restored for seven days. */
 #ifndef PL_VAULT_TEAM_SUPERSEDED_H
@@ -22,8 +22,8 @@ bool pl_ends_superseded_copy(const struct pl_vault *v, const struct pl_turn *t);
 bool pl_change_supersedes(const struct pl_vault *v, const struct record *r,
                           const struct change *ch);
 
-/* maintainer.c. Sets t->facts.restores if a deletion comes with another listed vault's statement
- * that it has the copy active, and that statement answers this copy's challenge. */
+/* maintainer.c. Sets t->facts.restores if a deletion comes with the statement of the hand-over's
+ * target that it has the copy active, and that statement answers this copy's challenge. */
 void pl_check_shown_active(struct pl_turn *t, const struct pl_env *env);
 /* Whether the copy was handed over, and has at most been deleted since. */
 bool pl_record_has_moved(const struct record *r);

@@ -2,6 +2,7 @@
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
 #include "vault/team/team.h"
 #include "base/enc.h"
+#include "policy/team/agents.h"
 #include "policy/team/annex.h"
 #include "policy/team/closing.h"
 #include "policy/backup/unlock.h"
@@ -299,6 +300,13 @@ bool pl_team_could_create(const struct pl_turn *t)
            (t->roster && t->roster->approved.n > annexes && (member || t->peer.claims));
 }
 
+/* Whether the caller lets agents other than itself use the new key. */
+static bool may_be_planted(const struct pl_turn *t)
+{
+    return pl_roster_is_upgraded(t->roster) &&
+           pl_policy_reaches_agents(t->policy->policy, t->roster, caller_of(t));
+}
+
 /* A parcel brings the key's provenance, and so does the voucher of a ceremony. The quorum needs no
  * voucher, but its consent to a new member does not say that it accepts the key. */
 static void note_provenance(struct pl_turn *t, const struct pl_env *env,
@@ -309,10 +317,10 @@ static void note_provenance(struct pl_turn *t, const struct pl_env *env,
         t->received && t->ceremony && by_quorum && check_voucher(t, env, m) != PL_OK;
     if (!pl_roster_has_annex(t->roster))
         return;
-    if (!t->received)
-        p->by = by_quorum ? BY_QUORUM : BY_MEMBER;
-    else if (unvouched)
-        p->by = BY_MEMBER;
+    if (!t->received && by_quorum)
+        p->by = BY_QUORUM;
+    else if (!t->received || unvouched)
+        p->by = !approved && may_be_planted(t) ? BY_UNAPPROVED : BY_MEMBER;
     if (approved)
         memcpy(p->policy, approved, strlen(approved));
 }

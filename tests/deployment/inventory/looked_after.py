@@ -37,6 +37,20 @@ def create(at, items):
            said(done), status)
 
 
+def taken_over(team):
+    """The file would later follow the record back to the old holders."""
+    team.does('ann', 'team', 'add', '--role', 'creator', 'dan=' + team.join('dan'), *team.quorum())
+    document = json.loads(team.does('ann', 'policy', 'new', 'signing', '--client', 'dan'))
+    document['mutability']['transfer']['by'].append('clients/*')
+    team.does('dan', 'key', 'create', '--type', 'p256', '--name', 'dans', '--descriptor', 'dans.key', '--replicas', '2',
+              '--policy', write('dans.json', json.dumps(document)))
+    team.does('ann', 'key', 'track', '--name', 'taken', 'dans.key')
+    before = read('dans.key')
+    done = team.at('dan', 'key', 'replicate', '--key', './dans.key', '--replicas', '3')
+    ok('a descriptor does not change without its record', 'RECORD_DENIED' in done.stderr and read('dans.key') == before,
+       said(done))
+
+
 def created():
     team = Reference('--spare', '3')
     create(lambda *args, **more: team.at('ann', *args, **more), ITEMS)
@@ -63,6 +77,7 @@ def created():
     works('a key is copied through it',
           team.at('ann', 'key', 'replicate', '--key', './replicas.key', '--replicas', '3'))
     create(lambda *args, **more: team.at('ann', *args, **more), SINGLE)
+    taken_over(team)
 
     document = json.loads(team.does('ann', 'policy', 'render', '--key', './secret.key', '--json'))[0]['policy']
     del document['lifecycle']['recoverable']

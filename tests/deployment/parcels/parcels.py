@@ -92,6 +92,27 @@ def refusal(call, *args):
     return ''
 
 
+def moved(team):
+    """Ann may delete the source of a hand-over without the quorum, but only if the key loses no copy by that."""
+    key = Key(team)
+    ann, route = key.ann, 'keys/' + key.handle
+    holder, = ann.endpoints.keys() - {key.source, key.target, key.other}
+
+    def deletion(source, witness):
+        challenge = ann.call(source, route + '?frozen')['challenge']
+        proof = {'shown': ann.call(witness, f'{route}?frozen={challenge}')['statement'],
+                 'shown_by': ann.call(witness, 'identity')['key_list']}
+        return refusal(ann.call, source, route, proof, 'DELETE')
+
+    ann.deliver(key.target, key.seal('hand_over'))
+    ann.seal(key.handle, holder, key.target, 'hand_over')
+    team.does('ann', 'dev', 'down')
+    team.does('ann', 'dev', 'up', '--no-maintainer')
+    ok('a copy does not vouch for a source whose parcel it never got', 'denied' in deletion(holder, key.target))
+    ok('but for its own source, also after a restart',
+       not deletion(key.source, key.target) and ann.state(key.source, key.handle) == 'deleted')
+
+
 def creation(key):
     """A request for another key with this one's policy."""
     policy = key.ann.call(key.source, f'keys/{key.handle}/policy')['policy']
@@ -303,7 +324,8 @@ def test():
     policy = json.loads(team.does('ben', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
     policy.setdefault('lifecycle', {})['replicas'] = 4
     write('policy.json', json.dumps(policy))
-    parts = {part.__name__: part for part in (kept, prepared, rounds, revoked, changes, overtaken, unrecorded, outages)}
+    parts = {part.__name__: part for part in
+             (kept, moved, prepared, rounds, revoked, changes, overtaken, unrecorded, outages)}
     for name in sys.argv[1].split('_'):
         parts[name](team)
 

@@ -5,7 +5,7 @@ import re
 
 from forging import canonical, forged, stated
 from naming import advice, new_folder, overwrite, spare_vault
-from harness.reference import Reference, b64, end, ok, play, policy, read, said, write
+from harness.reference import Agent, Reference, b64, end, ok, play, policy, read, said, write
 
 SIGN = 3  # in the protocol of the PKCS#11 module's socket
 
@@ -154,6 +154,9 @@ def planted(team, agent):
         answer = agent.put('sign/' + name, input=b64(b'text'))
         ok(f'no copy of {name} passes at Transit',
            answer[0] == 403 and name + ' was not created' in read(agent.log), answer)
+    bare = Agent(team.new_name('run'), '--dir', team.folder('agent2'))
+    answers = [bare.put('sign/' + name, input=b64(b'text'))[0] for name in ('planted', 'own')]
+    ok('nor at an agent without a policy', answers == [403, 200], answers)
     ok("the module's socket serves only the agents' own key",
        [agent.native(SIGN, name, b'text')[0] == 0 for name in ('own', 'planted')] == [True, False])
     document = json.loads(team.does('ann', 'policy', 'render', '--key', 'planted', '--json'))[0]['policy']

@@ -63,7 +63,7 @@ FULL = {**BARE, 'adopted': b64u(spki('owner')), 'threshold': 2, 'nonce': b64u(by
                                                          'holds': {'kept': b64u(bytes(16))}, 'strict': True,
                                                          'threshold_p256': True, 'numbered_holds': True,
                                                          'safe_defaults': True, 'replaced_builds': ['ab' * 32],
-                                                         'withdrawn': b64u(bytes(6)),
+                                                         'withdrawn': b64u(bytes(6)), 'replaced_machines': ['cd' * 32],
                                                          'customers': [{'key': hexed('bank'), 'name': 'bank'}],
                                                          'applications': {'shop': {'shop-v1': PROFILE}}}}]}
 

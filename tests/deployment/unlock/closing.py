@@ -30,13 +30,30 @@ def maintain():
     return at('.pleiad/maintainer', 'maintain', '--once', '--backup', '.pleiad/backups')
 
 
+def successor(now, **fields):
+    return {**now, 'serial': now['serial'] + 1, 'previous': [digest(now)], 'new_basis': False,
+            'basis': digest(now) if now['new_basis'] else now['basis'], **fields}
+
+
 def closing_without(build):
     """A closing roster that Ann signs alone."""
     now = head()['roster']
     profiles = [{**p, 'measurements': {'mrenclave': [m for m in p['measurements']['mrenclave'] if m != build]}}
                 for p in now['vault_profiles']]
-    return signed({**now, 'serial': now['serial'] + 1, 'previous': [digest(now)], 'new_basis': False,
-                   'basis': digest(now) if now['new_basis'] else now['basis'], 'vault_profiles': profiles}, 'ann')
+    return signed(successor(now, vault_profiles=profiles), 'ann')
+
+
+def overridden(old):
+    """The quorum's roster reaches one vault, when all vaults and Ann's folder have a closing one with its serial."""
+    def all_have(roster):
+        return until(lambda: all(chain_at(vault(number))[-1]['roster'] == roster for number in (1, 2, 3, 4)))
+
+    closing, rival = closing_without(old), successor(head()['roster'], replicas=2)
+    http(vault(1)['endpoint'], '/v1/team/roster', closing)
+    ok('a closing roster spreads', all_have(closing['roster']) and old not in accepted())
+    http(vault(2)['endpoint'], '/v1/team/roster', signed(rival, 'ann', '.pleiad/ben'))
+    ok("so does the quorum's, which takes its place", all_have(rival))
+    ok('also in a folder', old in accepted())
 
 
 def interrupted_update():
@@ -56,6 +73,8 @@ def interrupted_update():
     approve()
     pleiad('dev', 'update', '4')
     all_serve()
+    overridden(next(m for p in head()['roster']['vault_profiles'] for m in p['measurements'].get('mrenclave', [])
+                    if m != new))
     done = at('ann', 'status')
     ok('once none does, the status says so',
        done.returncode != 0 and 'replaced vault build' in done.stdout and RESUME in done.stdout, said(done))

@@ -212,6 +212,28 @@ TEST(an_heir_needs_an_active_predecessor_with_its_policy)
     ROW(OK, copy->state = PL_STATE_FROZEN, copy->birth.type = PL_KEY_ED25519);
 }
 
+static void has_uncounted_approval(void)
+{
+    t.has_uncounted_approval = copy->birth.counts_strictly = true;
+    copy->birth.typed.min_version = 3;
+    asks(PL_OP_UNFREEZE);
+}
+
+TEST(an_approval_without_a_count_undoes_no_restriction_since_the_upgrade)
+{
+    rows_of(has_uncounted_approval, check);
+    ROW(STATEMENT_TARGET, UNCHANGED);
+    ROW(STATEMENT_TARGET, asks(PL_OP_RESTORE));
+    ROW(STATEMENT_TARGET, asks(PL_OP_PROMOTE));
+    ROW(STATEMENT_TARGET, asks(PL_OP_UPDATE_POLICY));
+    ROW(STATEMENT_TARGET, asks(PL_OP_ROTATE), t.version = 2);
+    ROW(OK, asks(PL_OP_ROTATE), t.version = 3);
+    ROW(OK, asks(PL_OP_UPDATE_POLICY), t.facts.narrows = true);
+    ROW(OK, asks(PL_OP_DELETE));
+    ROW(OK, t.has_uncounted_approval = false);
+    ROW(OK, copy->birth.counts_strictly = false);
+}
+
 static bool stops_heir(void) { return note() == PL_OK && state_of(heir) != PL_STATE_ACTIVE; }
 
 TEST(a_restriction_reaches_the_other_shares_of_a_secret)

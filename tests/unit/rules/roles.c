@@ -399,7 +399,7 @@ static bool is_shown_frozen(void)
     return pl_is_shown_frozen(&t, &env, ID_OF(PEER));
 }
 
-TEST(a_repair_adds_only_a_derived_version_that_a_listed_vault_has)
+TEST(a_repair_adds_only_the_version_that_a_listed_vault_has)
 {
     rows_of(describe_peers_copy, check_version);
     ROW(OK, UNCHANGED);
@@ -410,6 +410,8 @@ TEST(a_repair_adds_only_a_derived_version_that_a_listed_vault_has)
     ROW(ROTATE_VERSION, unlist(PEER));
     ROW(ROTATE_VERSION, shown_signer = THIRD);
     ROW(ROTATE_VERSION, copy->birth.typed.replicated = false);
+    ROW(ROTATE_VERSION, roster->safe_defaults = true);
+    ROW(OK, roster->safe_defaults = true, t.fresh.parcel = PL_LIT("the version"));
 }
 
 TEST(a_copy_counts_as_frozen_only_by_a_recent_answer_to_a_challenge)
@@ -493,6 +495,9 @@ static void delete_after_hand_over(void)
     describe_peers_copy();
     shown.has_active = shown.active = shown.has_commitment = true;
     SET(shown.commitment, copy->birth.commitment);
+    shown.has_predecessor = shown.has_predecessor_index = true;
+    SET(shown.predecessor, ID_OF(SELF));
+    shown.predecessor_index = copy->born;
     memcpy(shown.policy_sha256, pl_policy_sha256(copy->policy->policy),
            sizeof(shown.policy_sha256));
 }
@@ -504,7 +509,7 @@ static bool ends_shown_copy(void)
     return ends_copy();
 }
 
-TEST(a_source_is_deleted_only_if_another_copy_was_active_after_its_hand_over)
+TEST(a_source_is_deleted_only_if_its_target_was_active_after_the_hand_over)
 {
     answers_of(delete_after_hand_over, ends_shown_copy);
     YES(UNCHANGED);
@@ -513,6 +518,9 @@ TEST(a_source_is_deleted_only_if_another_copy_was_active_after_its_hand_over)
     NO(copy->version++);
     NO(shown.has_active = false);
     NO(shown.has_challenge = false);
+    NO(shown.has_predecessor = false);
+    NO(SET(shown.predecessor, ID_OF(THIRD)));
+    NO(shown.predecessor_index++);
     NO(shown.version = 3);
     NO(ALTER(shown.handle));
     NO(ALTER(shown.commitment));

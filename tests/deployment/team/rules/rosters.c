@@ -195,6 +195,11 @@ TEST(a_chain_takes_no_rival_and_no_earlier_roster)
 #define NEW      Q("02")
 #define UPDATING CHANGE(OLD "," NEW, Q("cc"), "")
 #define UPDATED  CHANGE(NEW, Q("cc"), "")
+#define MOVING(machines, configs) \
+    SAME_BASIS ",'config':" Q("cc") ",'vault_profiles':[{'tee':'sim-sgx','roots':[" Q("aa") "]," \
+    "'platforms':[" machines "],'measurements':{'mrenclave':[" NEW "]},'config_root':[" configs "]}]"
+#define THREE_MACHINES MOVING(Q("a1") "," Q("a2") "," Q("a3"), Q("cc") "," Q("bb"))
+#define LEFT_MACHINE   "'replaced_machines':[" Q("a3") "]"
 #define REPLACED "'replaced_builds':[" OLD "]"
 
 /* By default the roster in force is UPDATING and marks REPLACED, and Ann closes it with UPDATED. */
@@ -210,6 +215,14 @@ static const struct row closings[] = {
      .now.annex = REPLACED ",'safe_defaults':null"},
     {"the new configuration", PL_E_ROSTER_QUORUM,
      .now.fields = CHANGE(NEW, Q("cc") "," Q("bb"), ""), .next.fields = CHANGE(NEW, Q("bb"), "")},
+    {"a machine that has left", .now = {.fields = THREE_MACHINES, .annex = LEFT_MACHINE},
+     .next.fields = MOVING(Q("a1") "," Q("a2"), Q("cc"))},
+    {"a machine that stays", PL_E_ROSTER_QUORUM,
+     .now = {.fields = THREE_MACHINES, .annex = LEFT_MACHINE},
+     .next.fields = MOVING(Q("a1"), Q("cc"))},
+    {"the new build, with the previous configuration", PL_E_ROSTER_QUORUM,
+     .now.fields = CHANGE(OLD "," NEW, Q("cc") "," Q("bb"), ""),
+     .next.fields = CHANGE(OLD, Q("cc"), "")},
     {"no change", PL_E_ROSTER_QUORUM, .next.fields = UPDATING},
     {"a further build", PL_E_ROSTER_QUORUM, .next.fields = CHANGE(NEW "," Q("03"), Q("cc"), "")},
     {"a further configuration", PL_E_ROSTER_QUORUM,
