@@ -188,6 +188,10 @@ static void tell_people(const struct page *p)
         if (pl_roster_entry(p->is, name))
             continue;
         pl_display_line(p->w, "Remove %s, %s.", name, role_text(p->was, name));
+        const char *owner = pl_roster_keys_owner(p->was, &p->was->member[i]);
+        if (owner && strcmp(owner, name) == 0)
+            pl_display_line(p->w, "Nobody can then use the keys and KV secrets of that agent, "
+                                  "unless the quorum gives them another agent's policies.");
         pl_note_aim(p, PL_AIM_DROP_MEMBER, name);
     }
     for (size_t i = 0; i < p->is->m.members.n; i++)

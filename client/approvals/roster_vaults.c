@@ -68,6 +68,8 @@ void pl_display_vault_changes(const struct page *p)
                         v->endpoint);
         pl_note_aim(p, PL_AIM_DROP_VAULT, NULL);
     }
+    if (p->is->m.vaults.n < p->was->m.vaults.n && p->is->m.vaults.n < 4)
+        pl_display_line(p->w, "With fewer than 4 vaults, losing one STOPS the others for good.");
     for (size_t i = 0; i < p->is->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
         const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);

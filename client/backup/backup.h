@@ -8,6 +8,7 @@
  *     secrets              see secrets.c; older backups and those without KV secrets lack it
  *     needed-since         see retention.c
  *     log-positions        see vanished.c; older backups lack it
+ *     contents             see contents.c; older backups lack it
  *     replaced/            see replaced.h; only a backup that is uploaded may have it
  */
 #ifndef PL_CLIENT_BACKUP_BACKUP_H
@@ -24,6 +25,8 @@
 #define PL_MANIFEST_FILE "/backup.json"
 #define PL_INDEX_FILE    "/index"
 #define PL_SECRETS_FILE "/secrets"
+#define PL_LEDGER_FILE "/ledger"
+#define PL_POSITIONS_FILE "/log-positions"
 #define PL_UNFINISHED    "/.unfinished" /* a backup that is being written or removed */
 #define PL_BACKUP_NAME_FORMAT "%Y%m%dT%H%M%SZ"
 enum { PL_MANIFEST_BYTES = 256 * 1024, PL_MANIFEST_FILES = 260, PL_BACKUP_REQUEST_MS = 20000 };

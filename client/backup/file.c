@@ -1,5 +1,6 @@
 /* Reading and verifying a backup's files. */
 #include "client/approvals/roster_request.h"
+#include "client/backup/contents.h"
 #include "client/backup/replaced.h"
 #include "platform/input/input.h"
 #include "private/progress.h"
@@ -312,8 +313,10 @@ pl_err pl_backup_report(const struct pl_backup_order *order, const struct pl_bac
 }
 
 /* The files that are not the vaults'. A full restore needs none of them. */
-static pl_err check_own_files(struct pl_index_head *out_head, const struct pl_backup_set *set)
+static pl_err check_own_files(struct pl_index_head *out_head, const struct pl_backup_set *set,
+                              bool with_folder)
 {
+    PL_TRY(pl_backup_contents_check(set, with_folder));
     PL_TRY(pl_index_check(out_head, set));
     PL_TRY(pl_sealed_check(PL_SEALED_SECRETS, set));
     PL_TRY(pl_sealed_check(PL_SEALED_LEDGER, set));
@@ -321,12 +324,13 @@ static pl_err check_own_files(struct pl_index_head *out_head, const struct pl_ba
     return pl_replaced_check(set->path);
 }
 
-static pl_err verify_index(const struct pl_backup_order *order, const struct pl_backup_set *set)
+static pl_err verify_index(const struct pl_backup_order *order, const struct pl_backup_set *set,
+                           bool with_folder)
 {
     struct pl_backup_event event = {.path = set->path, .team = set->m.team};
-    struct pl_index_head head;
+    struct pl_index_head head = {};
     pl_hsm_enter();
-    const pl_err e = check_own_files(&head, set);
+    const pl_err e = check_own_files(&head, set, with_folder);
     pl_backup_fail(&event, e == PL_OK && head.incomplete ? PL_FAIL(BACKUP_INCOMPLETE) : e);
     return event.error ? pl_backup_report(order, &event) : PL_OK;
 }
@@ -353,7 +357,7 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path, 
         const pl_err e = pl_backup_report(order, &event);
         first = first == PL_OK ? e : first;
     }
-    return first == PL_OK ? verify_index(order, &set) : first;
+    return first == PL_OK ? verify_index(order, &set, strcmp(path, order->folder) != 0) : first;
 }
 
 pl_err pl_backup_verify(const struct pl_backup_order *given)

@@ -32,7 +32,7 @@ static_assert(PL_VAULTS_MAX == 64, "the format has that many digests");
 static const struct {
     const char magic[sizeof(MAGIC)], *name;
 } files[] = {[PL_SEALED_INDEX] = {MAGIC, PL_INDEX_FILE},
-             [PL_SEALED_LEDGER] = {"pleiad-backup-items-1\n", "/ledger"},
+             [PL_SEALED_LEDGER] = {"pleiad-backup-items-1\n", PL_LEDGER_FILE},
              [PL_SEALED_SECRETS] = {"pleiad-backup-paths-1\n", PL_SECRETS_FILE}};
 
 static const uint8_t zero_iv[PL_GCM_IV_BYTES];

@@ -92,15 +92,20 @@ static pl_err list_files(struct pl_backup_list *out, char path[static PL_HSM_PAT
 
 static bool is_unsent(const struct dirent *entry) { return entry->d_name[NAME_LENGTH] != '\0'; }
 
-static int64_t date_of(const struct dirent *entry)
+static int64_t date_of(const char *name)
 {
     struct tm tm = {0};
-    return strptime(entry->d_name, PL_BACKUP_NAME_FORMAT, &tm) ? timegm(&tm) : INT64_MAX;
+    return strptime(name, PL_BACKUP_NAME_FORMAT, &tm) ? timegm(&tm) : INT64_MAX;
 }
 
-static bool has_expired(const struct dirent *entry, int64_t now_s)
+static bool has_expired(const char *name, int64_t now_s)
 {
-    return date_of(entry) < now_s - (int64_t)PL_REPLACED_DAYS * DAY_S;
+    return date_of(name) < now_s - (int64_t)PL_REPLACED_DAYS * DAY_S;
+}
+
+bool pl_replaced_may_have_expired(const char *name)
+{
+    return has_expired(name, pl_clock_about(1).latest_s);
 }
 
 pl_err pl_replaced_expire(size_t *out_room, const char *folder, int64_t now_s)
@@ -112,13 +117,34 @@ pl_err pl_replaced_expire(size_t *out_room, const char *folder, int64_t now_s)
     PL_TRY(list_files(&files, own, folder, takes_room));
     for (size_t i = 0; i < files.n; i++) {
         PL_TRY(pl_backup_list_path(path, &files, i));
-        if (has_expired(files.entry[i], now_s))
+        if (has_expired(files.entry[i]->d_name, now_s))
             PL_TRY(pl_backup_remove(path));
         else if (stat(path, &st) == 0)
             used += (uint64_t)st.st_size;
     }
     *out_room = used < PL_REPLACED_BYTES ? PL_REPLACED_BYTES - used : 0;
     return PL_OK;
+}
+
+void pl_replaced_each_name(const char *folder, void (*visit)(void *arg, const char *name),
+                           void *arg)
+{
+    struct pl_backup_list files PL_CLEANUP(pl_backup_list_free) = {};
+    char own[PL_HSM_PATH_SIZE], name[NAME_LENGTH + 1];
+    if (list_files(&files, own, folder, is_file) != PL_OK)
+        return;
+    for (size_t i = 0; i < files.n; i++) {
+        (void)snprintf(name, sizeof(name), "%.*s", NAME_LENGTH, files.entry[i]->d_name);
+        visit(arg, name);
+    }
+}
+
+bool pl_replaced_has(const char *folder, const char *name)
+{
+    char own[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(own, folder, PL_REPLACED_FOLDER "/") == PL_OK &&
+           pl_hsm_join(path, own, name) == PL_OK &&
+           (pl_file_there(path) || pl_hsm_has_file(path, UNSENT) || pl_hsm_has_file(path, DAMAGED));
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -331,7 +357,7 @@ pl_err pl_replaced_find_damage(int64_t *out_date_s, const char *folder,
     for (size_t i = 0; i < files.n && *out_date_s == INT64_MAX; i++) {
         PL_TRY(pl_backup_list_path(path, &files, i));
         if (is_damaged(path, reg))
-            *out_date_s = date_of(files.entry[i]);
+            *out_date_s = date_of(files.entry[i]->d_name);
     }
     return PL_OK;
 }

@@ -25,6 +25,12 @@ enum {
 
 /* Removes the files that have expired at `now_s`, and gives the bytes that are left for records. */
 PL_CHECKED pl_err pl_replaced_expire(size_t *out_room, const char *folder, int64_t now_s);
+/* Visits the names of the files, without a suffix. It visits none if the folder cannot be read. */
+void pl_replaced_each_name(const char *folder, void (*visit)(void *arg, const char *name),
+                           void *arg);
+/* Whether there is a file with such a name, and any suffix. */
+bool pl_replaced_has(const char *folder, const char *name);
+bool pl_replaced_may_have_expired(const char *name);
 /* Appends the ballot, name, policy and payload of a record to the body of a file. */
 void pl_replaced_add(struct pl_wr *body, const struct pl_value *record);
 /* Encrypts and stores a file durably. */

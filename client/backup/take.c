@@ -7,6 +7,7 @@
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
 #include "client/backup/backup.h"
+#include "client/backup/contents.h"
 #include "client/backup/instance.h"
 #include "client/backup/replaced.h"
 #include "platform/lock.h"
@@ -401,6 +402,7 @@ static pl_err store(struct taking *t)
     const bool suffices = is_indexed(&t->d) && !t->d.index.lacking && !*t->unrehearsed;
     const bool is_retry = order->stored && has_failed_attempt(order->folder);
     const bool has_replaced = is_indexed(&t->d) && keep_replaced(t);
+    PL_TRY(pl_backup_contents_write(&t->d, order));
     PL_TRY(pl_backup_name(t->path, order->folder, t->manifest.date));
     PL_TRY(pl_backup_publish(order->folder, t->path, !order->stored && !*t->unrehearsed));
     t->published = true;

@@ -18,7 +18,6 @@
 #include <string.h>
 #include <time.h>
 
-#define POSITIONS_FILE  "/log-positions"
 #define POSITIONS_MAGIC "pleiad-log-positions-2\n"
 #define OLDER_MAGIC "pleiad-log-positions-1\n"
 enum {
@@ -179,7 +178,7 @@ static pl_err read_positions_file(struct pl_wr *out, struct pl_crypto *c, const 
     const size_t magic = strlen(POSITIONS_MAGIC);
     char path[PL_HSM_PATH_SIZE];
     *out = pl_wr_heap(POSITIONS_BYTES);
-    PL_TRY(pl_hsm_join(path, backup, POSITIONS_FILE));
+    PL_TRY(pl_hsm_join(path, backup, PL_POSITIONS_FILE));
     PL_TRY(pl_file_read(out, path, POSITIONS_BYTES));
     PL_REQUIRE(out->n >= magic, BACKUP_DAMAGED);
     if (memcmp(out->p, OLDER_MAGIC, magic) != 0) {
@@ -193,10 +192,10 @@ static pl_err read_positions_file(struct pl_wr *out, struct pl_crypto *c, const 
 pl_err pl_vanished_check(const struct pl_backup_set *set)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {};
-    if (!pl_hsm_has_file(set->path, POSITIONS_FILE))
+    if (!pl_hsm_has_file(set->path, PL_POSITIONS_FILE))
         return PL_OK;
-    return pl_hsm_explain(read_positions_file(&file, set->crypto, set->path), "%s" POSITIONS_FILE,
-                          set->path);
+    return pl_hsm_explain(read_positions_file(&file, set->crypto, set->path),
+                          "%s" PL_POSITIONS_FILE, set->path);
 }
 
 static bool read_positions(struct collection *c, const char *backup)
@@ -229,7 +228,7 @@ static pl_err write_positions(const struct collection *c)
         pl_wr_be64(&file, c->log[i].position);
     }
     PL_TRY(pl_backup_append_digest(&file, c->d->crypto));
-    PL_TRY(pl_hsm_join(path, c->d->path, POSITIONS_FILE));
+    PL_TRY(pl_hsm_join(path, c->d->path, PL_POSITIONS_FILE));
     return pl_backup_append(path, pl_wr_span(&file), false);
 }
 

@@ -152,10 +152,12 @@ static pl_err explain_denial(pl_err e, const struct pl_hsm_key *key)
     if (!self)
         return pl_hsm_explain(e, "this caller may not use the key %s, or it no longer exists",
                               key->name);
-    return pl_hsm_explain(e,
-                          "%s may not use the key %s, or it no longer exists; an administrator can "
-                          "allow it with `pleiad key allow --key %s --to %s --op OPERATION`",
-                          self->name, key->name, key->name, self->name);
+    return pl_hsm_explain(
+        e,
+        "%s may not use the key %s, or it no longer exists; an administrator can "
+        "allow it with `pleiad key allow --key %s --to %s --op OPERATION`, or pass "
+        "on another agent's key as docs/guides/incident.md describes",
+        self->name, key->name, key->name, self->name);
 }
 
 static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)

@@ -609,7 +609,7 @@ pl_err pl_custody_settle(struct pl_custody *c)
         else
             PL_TRY(pl_custody_perform(c, a));
     }
-    if (c->plan.goals & PL_GOAL_COPIES)
+    if (c->plan.goals & (PL_GOAL_COPIES | PL_GOAL_MOVE))
         pl_introduce_holders(c);
     pl_hsm_enter();
     return pl_custody_record(c);

@@ -112,6 +112,10 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
     struct pl_left left;
     if (target->state == PL_COPY_UNKNOWN || source->state == PL_COPY_UNKNOWN)
         return failure_of(c, target->state == PL_COPY_UNKNOWN ? target : source);
+    if (target->state == PL_COPY_DELETED || target->state == PL_COPY_HANDED_OVER)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the target still has a former copy; remove that with "
+                              "--destroy-source, with --from and --to exchanged");
     if (target->state != PL_COPY_ABSENT)
         return pl_hsm_explain(PL_FAIL(KEY_EXISTS), "the target's copy may be outdated");
     if (!pl_copy_exists(source)) /* an interrupted move could be neither finished nor aborted */

@@ -230,12 +230,18 @@ pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hs
     PL_TRY(pl_custody_remove_files(&r.c, false));
     const pl_err e = pl_custody_require_replicas(&r.c);
     struct pl_copy *kept = pl_custody_holder(&r.c, r.order.replace);
+    const bool is_counted = kept && r.c.plan.of_team && pl_err_code(e) == PL_E_REPLICA_LIMIT;
     if (kept &&
         !pl_plan_find(&r.c.plan, PL_ROLE_INCOMING)) { /* a later repair must not remove it */
         kept->leaving = false;
         r.c.plan.copies = (unsigned)r.c.stored.d.m.vaults.n;
         PL_TRY(pl_custody_record(&r.c));
     }
+    if (is_counted)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the replica in a vault of the roster counts against the policy's "
+                              "limit; move it with `pleiad key hand-over --from %s --to VAULT`",
+                              r.order.replace);
     return e == PL_OK ? pl_hsm_join(out_path, r.c.path, "") : e;
 }
 

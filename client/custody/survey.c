@@ -61,6 +61,7 @@ void pl_copy_observe(struct pl_copy *copy, const struct pl_plan *p, const struct
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
     copy->amended = described && o->key.policy_version > 1;
     memset(copy->policy, 0, sizeof(copy->policy));
+    copy->has_quota = described && o->policy && pl_policy_quotas(o->policy);
     if (described && o->policy)
         memcpy(copy->policy, o->common, sizeof(copy->policy));
 }

@@ -272,6 +272,7 @@ struct pl_health {
     /* Only in an inventory. */
     struct pl_health_entry *obsolete;  /* tracked descriptors that are deleted or superseded */
     struct pl_health_entry *splitting; /* names whose unfinished splits have live shares */
+    const char *unlocked_mount;        /* one with values from before the upgrade; may be NULL */
     struct pl_health_entry *given_up;  /* former agents' secrets whose KV keys have ended */
     struct pl_known_policy *policies;  /* policies.c */
     struct pl_build_memo *memos;       /* builds.c */

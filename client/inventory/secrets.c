@@ -354,5 +354,11 @@ void pl_health_mounts(struct pl_health *h)
             h, e->key.name,
             "unreadable, because the team has deleted or retired the KV key of its former agent; "
             "the path stays taken, and pleiad-kv(1) says how to free it");
+    if (h->unlocked_mount)
+        pl_health_note(h, h->unlocked_mount,
+                       "values from before the team's upgrade, which could come back without the "
+                       "quorum once destroyed; an agent converts its own within ten minutes, and "
+                       "so does `pleiad kv migrate %s` in its folder",
+                       h->unlocked_mount);
     pl_health_advise_migration(h);
 }

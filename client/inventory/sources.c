@@ -1,5 +1,6 @@
 /* Reading descriptors from the team's records and from the folder. Whatever is damaged becomes an
  * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
+#include "client/records/guarded/guarded.h"
 #include "client/inventory/sources.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/builds.h"
@@ -373,6 +374,17 @@ static pl_err digest_values(uint8_t out[static PL_SHA256_BYTES], struct pl_crypt
     return PL_OK;
 }
 
+static void note_unlocked(struct pl_sources *s)
+{
+    const char *path = s->reader->path;
+    if (s->report->unlocked_mount || !pl_guarded_takes_locks(&s->reader->reg))
+        return;
+    PL_EACH_SLOT(slot, &s->reader->slots)
+        if (slot->version && !slot->lock.n && !s->report->unlocked_mount)
+            s->report->unlocked_mount =
+                pl_health_text(s->report, "%.*s/", (int)strcspn(path, "/"), path);
+}
+
 static pl_err take_path(struct pl_sources *s, struct pl_named *named, const struct pl_value *v)
 {
     const struct pl_kv_slots *slots = &s->reader->slots;
@@ -383,8 +395,10 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     PL_EACH_SLOT(slot, slots)
         named->version = slot->version > named->version ? slot->version : named->version;
     PL_TRY(digest_values(named->values, s->report->crypto, slots));
-    if (named->guarded)
+    if (named->guarded) {
+        note_unlocked(s);
         condense(s, &s->reader->slots);
+    }
     named->added_s = s->reader->added_s;
     named->created_us = pl_kv_created_us(s->reader);
     named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),

@@ -58,6 +58,7 @@ struct pl_copy {
     bool successor;   /* its vault has taken the place of a holder's */
     bool eligible;    /* its vault serves, and may be chosen for a new replica */
     bool accepted;    /* the key's vault profiles accept its vault */
+    bool has_quota;   /* in its policy */
     bool counted;     /* a live holder counts its vault among the key's replicas */
     bool amended;     /* its policy has changed since the key's creation */
     bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */

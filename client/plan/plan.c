@@ -447,6 +447,17 @@ static bool can_be_copied(const struct pl_plan *p, const struct pl_copy *c)
             pl_kind_is_restored(p->kind, PL_BY_REPLICATION));
 }
 
+/* A new replica starts with its source's counts. The holder with the lowest id has the largest part
+ * of a quota, which the new replica may take over. */
+static bool is_better_source(const struct pl_copy *c, const struct pl_copy *best)
+{
+    if (c->leaving != best->leaving)
+        return best->leaving;
+    if (c->version != best->version)
+        return !c->leaving && c->version < best->version;
+    return c->has_quota && memcmp(c->vault_id, best->vault_id, sizeof(c->vault_id)) < 0;
+}
+
 /* A holder that is leaving is the source only if none of the others answers. */
 struct pl_copy *pl_plan_source(const struct pl_plan *p)
 {
@@ -457,7 +468,7 @@ struct pl_copy *pl_plan_source(const struct pl_plan *p)
         if (!is_holder(c) || !can_be_copied(p, c) || !is_set(c->policy) ||
             has_failed(c, PL_DO_TRANSFER) || !pl_plan_is_current(p, c))
             continue;
-        if (!best || (best->leaving && !c->leaving) || (!c->leaving && c->version < best->version))
+        if (!best || is_better_source(c, best))
             best = c;
     }
     return best && best->leaving && others ? NULL : best;

@@ -277,7 +277,9 @@ static void explain_state(struct pl_turn *t)
     else if (s == PL_STATE_FROZEN && stale)
         pl_wr_str(&why, "; the vault's trust settings changed, and an owner accepts the change "
                         "by unfreezing the key");
-    if (s == PL_STATE_FROZEN && s == t->record->state && !t->record->birth.awaits_confirmation)
+    if (s == PL_STATE_FROZEN && t->record->birth.superseded)
+        pl_wr_str(&why, ", because a reshare has replaced it; use the newer descriptor or header");
+    else if (s == PL_STATE_FROZEN && s == t->record->state && !t->record->birth.awaits_confirmation)
         pl_policy_say_thaw(&why, t->policy->policy, &t->facts);
     t->why.text[why.n] = 0;
 }

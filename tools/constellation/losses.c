@@ -312,7 +312,7 @@ static int check(struct survey *s, bool retiring)
     if (summary->records_unread && !survey_accepts_losses(c))
         return without_records(s, "what would be lost");
     if (*unreadable) {
-        s->doubts++;
+        s->doubts += !survey_accepts_losses(c);
         tool_note(c->t, "the inventory is incomplete: %s", unreadable);
     }
     for (const struct member *m = c->r.member; m < end; m++)
@@ -323,9 +323,13 @@ static int check(struct survey *s, bool retiring)
 
 static int conclude(const struct survey *s, bool retiring)
 {
-    const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
-    if (!is_safe && !survey_accepts_losses(s->c))
+    if (s->lost && !survey_accepts_losses(s->c))
         return refuse(s, retiring);
+    if (s->doubts && !s->c->order.accept_unaccounted && !s->c->quorum_lost) {
+        struct survey accepted = *s;
+        accepted.lost = 0;
+        return refuse(&accepted, retiring);
+    }
     if (retiring || !s->health || !s->n || s->c->quorum_lost || !endangers_names(s))
         return -1;
     return tool_check_pins(s->c->t, NULL, s->health, s->c->order.force);

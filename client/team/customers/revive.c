@@ -64,8 +64,8 @@ static pl_err check_dormant(struct pl_hsm *hsm, const struct pl_descriptor *d)
         if (pl_kinship(&h->entry[i]->lineage, &lineage) == PL_KIN_SAME &&
             pl_inventory_is_dormant(&h->entry[i]->key))
             return pl_customer_save_last_known(h, h->entry[i]);
-    return pl_hsm_explain(PL_FAIL(STATE), "this secret is not dormant, so it needs no recovery "
-                                          "key; `pleiad status` shows its state");
+    return pl_hsm_explain(PL_FAIL(STATE), "this secret is not dormant, so a recovery key does not "
+                                          "reshare it; `pleiad status` shows its state");
 }
 
 /* ---- The policy ------------------------------------------------------------------------------ */

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Verification finds damage to any file of a folder of backups, and a backup fetches damaged KV values again."""
+"""Verification finds the loss of or damage to any file of a folder of backups, and a backup fetches damaged KV values again."""
 from pathlib import Path
 
 from harness.reference import Reference, end, ok, play, refused, said, works
@@ -37,7 +37,7 @@ def with_changed_bit(whole):
 def check_every_file(team):
     files = sorted(file for file in Path('backups').rglob('*') if file.is_file() and not file.name.startswith('.'))
     ok('the folder has each kind of file',
-       {'backup.json', 'instance.json', 'index', 'ledger', 'secrets', 'log-positions'}
+       {'backup.json', 'instance.json', 'index', 'ledger', 'secrets', 'log-positions', 'contents'}
        <= {file.name for file in files} and any(file.parent.name == 'replaced' for file in files), files)
     for file in files:
         whole = file.read_bytes()
@@ -45,6 +45,9 @@ def check_every_file(team):
             file.write_bytes(damaged)
             done = team.at('stranger', 'constellation', 'backup', '--verify', 'backups')
             ok(f'anybody finds {how} in {file.parent.name}/{file.name[:20]}', done.returncode == 1, said(done))
+        file.unlink()
+        done = team.at('stranger', 'constellation', 'backup', '--verify', 'backups')
+        ok('and notices that it is missing', done.returncode != 0, said(done))
         file.write_bytes(whole)
 
 

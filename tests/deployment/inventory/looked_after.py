@@ -124,6 +124,7 @@ def guards():
     team.does('ann', *replacement, '--accept-unaccounted', '--out', 'request')
     team.does('ben', 'approval', 'sign', 'request', '--yes', '--accept-unaccounted', '--out', 'signed')
     for name, who, command in (('replaced', 'ann', (*replacement, *team.quorum())),
+                               ('replaced by force', 'ann', (*replacement, '--force', *team.quorum())),
                                ('given up by a signer', 'ben', ('approval', 'sign', 'request', '--yes')),
                                ('or by an approver', 'ben', ('approve', 'request', '--yes')),
                                ('or when the request is applied', 'cy', ('team', 'apply', 'signed'))):

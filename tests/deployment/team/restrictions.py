@@ -78,6 +78,7 @@ def quotas():
 
 def replaced_replica():
     team = Team()
+    moved_replicas(team)
     names = [f'key-{i}' for i in range(4)]
     for name in names:
         create(team, name, 'replicas', quota=1)
@@ -86,6 +87,17 @@ def replaced_replica():
         team.does('ann', 'repair', '--all')
     for name in names:
         ok('after two replacements, one replica has the only use', len(team.signers(name)) == 1)
+
+
+def moved_replicas(team):
+    """The vaults' ids decide which replica has the only use, so each of the three moves once."""
+    for rank in range(3):
+        name = f'moved-{rank}'
+        create(team, name, 'replicas', quota=1)
+        held = sorted(copies(f'{team.folder("ann")}/keys/{name}.key'))
+        spare, = set(team.endpoints) - set(held)
+        team.does('ann', 'key', 'hand-over', '--key', name, '--from', held[rank], '--to', spare)
+        ok('after a hand-over, one replica has the only use', len(team.signers(name)) == 1)
 
 
 def for_all_members(team, file, key, start):
