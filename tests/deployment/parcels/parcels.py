@@ -105,10 +105,12 @@ def moved(team):
         return refusal(ann.call, source, route, proof, 'DELETE')
 
     ann.deliver(key.target, key.seal('hand_over'))
+    ann.deliver(key.other, ann.seal(key.handle, holder, key.other))
     ann.seal(key.handle, holder, key.target, 'hand_over')
     team.does('ann', 'dev', 'down')
     team.does('ann', 'dev', 'up', '--no-maintainer')
     ok('a copy does not vouch for a source whose parcel it never got', 'denied' in deletion(holder, key.target))
+    ok('nor for one that it only replicates', 'denied' in deletion(holder, key.other))
     ok('but for its own source, also after a restart',
        not deletion(key.source, key.target) and ann.state(key.source, key.handle) == 'deleted')
 

@@ -56,6 +56,21 @@ TEST(a_key_goes_only_to_an_accepted_vault)
     ROW(STATE, copy->state = PL_STATE_PREPARED, accepts_build_anywhere());
 }
 
+static void replicate_version(void)
+{
+    replicate();
+    copy->birth.typed.replicated = true;
+    t.version = 3;
+}
+
+/* A vault that has left still has the secret to which such a parcel is bound. */
+TEST(a_version_goes_only_to_a_listed_vault)
+{
+    rows_of(replicate_version, send);
+    ROW(OK, UNCHANGED);
+    ROW(TRANSFER_TARGET, accepts_build_anywhere());
+}
+
 TEST(a_key_goes_only_to_the_verified_generation_of_the_present_basis)
 {
     struct pl_generation_claim *claim = &evidence.pleiad.generation;

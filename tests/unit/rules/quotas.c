@@ -1,4 +1,5 @@
-/* How the target of a rebuild limits the dates of the counts that it receives. */
+/* How the target of a rebuild limits the dates of the counts that it receives, and how replicas
+ * divide a quota. */
 #include "vault/quota.c" // NOLINT(bugprone-suspicious-include)
 
 #include "team_world.h"
@@ -48,4 +49,20 @@ TEST(every_received_window_has_begun_by_now_and_keeps_its_count)
     CHECK(is_limited_to(LATEST, LATEST));
     CHECK(is_limited_to(LATEST + 1, LATEST));
     CHECK(is_limited_to(INT64_MAX / 2, LATEST));
+}
+
+static void has_second_replica(void)
+{
+    memcpy(copy->sealed + copy->sealed_n, ID_OF(PEER), HOLDER_BYTES);
+    copy->holders_n = HOLDER_BYTES;
+}
+
+static bool serves_half(void) { return part_of(v, &t, 8) == 4; }
+
+TEST(replicas_divide_a_quota_of_uses_or_exports)
+{
+    answers_of(has_second_replica, serves_half);
+    YES(asks(PL_OP_UNWRAP));
+    YES(asks(PL_OP_EXPORT));
+    NO(asks(PL_OP_ROTATE));
 }

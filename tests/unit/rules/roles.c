@@ -1,4 +1,5 @@
 /* What the roster lets each role do to the team's keys, beside their policies. */
+#include "policy/team/agents.h"
 #include "vault/member/ceremony.h"
 #include "vault/records/register_state.h"
 #include "vault/team/application.h"
@@ -352,6 +353,24 @@ TEST(a_retired_build_neither_gets_nor_uses_a_voucher)
     ROW(OK, request.has_voucher = false, SET(approved_policies[1].sha256, t.policy->common));
     t.peer.claims = &w.changed_claims;
     CHECK_ERR(confirm_writer(), TEAM_CONSENT);
+}
+
+/* ---- Keys that may be planted for agents ----------------------------------------------------- */
+
+static void second_client_is(const char *who) { set_policy(policy_with("'member':'user'", who)); }
+
+static bool reaches_agents(void)
+{
+    return pl_policy_reaches_agents(t.policy->policy, roster, NULL);
+}
+
+TEST(a_policy_reaches_the_agents_that_the_team_adds_later)
+{
+    answers_of(NULL, reaches_agents);
+    NO(UNCHANGED);
+    YES(second_client_is("'group':'creators'"));
+    YES(second_client_is("'member':'later'"));
+    YES(second_client_is("'group':'later'"));
 }
 
 /* ---- What a maintainer shows of another vault's copy ----------------------------------------- */
