@@ -275,7 +275,8 @@ static pl_err replicate_under(struct pl_hsm_key_spec *spec, struct pl_span polic
     if (transfer.n && !(is_sole_owners && pl_json_member(transfer, "approvals").n))
         spec->replicas = least(allowed, wanted);
     else if (is_sole_owners && allowed > 1)
-        return refuse_single_copy("its policy has no mutability.transfer without approvals");
+        return refuse_single_copy("its policy lets nobody copy it without approvals, which `pleiad "
+                                  "key replicate` can request later");
     return PL_OK;
 }
 

@@ -94,7 +94,7 @@ static pl_err require_current_vaults(const struct pl_team *team)
     for (size_t i = 0; i < now->vaults.n; i++) {
         const enum pl_code code = pl_err_code(r.answer[i]->error);
         if (code == PL_E_ROSTER_NONE || code == PL_E_VAULT_RELEASE)
-            return pl_hsm_explain(PL_FAIL(VAULT_RELEASE),
+            return pl_hsm_explain(PL_FAIL(CONSTELLATION_MEMBER),
                                   "the vault at %s runs an earlier release; update or replace "
                                   "every vault before you upgrade the team",
                                   vault[i].place.endpoint);

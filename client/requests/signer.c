@@ -69,6 +69,15 @@ static bool removes_vault(const struct pl_approval *a)
     return find_leaving(leaving, a) > 0;
 }
 
+/* The vaults serve while fewer than a third of them are down. */
+static bool loses_witnesses(const struct pl_roster_request *r)
+{
+    size_t lost = 0;
+    for (size_t i = 0; i < r->current->m.vaults.n; i++)
+        lost += pl_roster_has_lost(r->next, r->current->m.vaults.v[i].vault_id);
+    return lost && 3 * lost >= r->current->m.vaults.n;
+}
+
 /* Returns whether the vaults cannot answer until this change, or the restore that it belongs to, is
  * complete. */
 static bool is_recovery(const struct signer *s, const struct pl_approval *a)
@@ -76,7 +85,7 @@ static bool is_recovery(const struct signer *s, const struct pl_approval *a)
     const struct pl_roster_request *r = &a->content->roster;
     if (!r->next)
         return s->hsm && pl_roster_awaits_restore(pl_anchor_roster(s->hsm->anchor));
-    return r->current->m.vaults.n == 0 || r->next->m.lost.n > r->current->m.lost.n ||
+    return r->current->m.vaults.n == 0 || loses_witnesses(r) ||
            pl_roster_awaits_restore(r->current) || pl_roster_awaits_restore(r->next);
 }
 

@@ -18,7 +18,8 @@ pl_err pl_team_replaced(struct pl_bytes *out, const struct pl_team *team, const 
 struct pl_leftovers pl_team_leftovers(const struct pl_team *team)
 {
     const struct pl_roster *r = pl_anchor_roster(team->anchor);
-    struct pl_leftovers found = {.former_config = pl_roster_accepts_former_config(r)};
+    struct pl_leftovers found = {.former_config = pl_roster_accepts_former_config(r),
+                                 .needs_quorum = pl_roster_is_closing(r)};
     for (size_t i = 0; i < r->m.vault_profiles.n; i++)
         found.debug |= r->build[i].debug;
     return found;

@@ -15,6 +15,7 @@
 /* What the roster accepts, and a closing roster may withdraw without a mark. */
 struct pl_leftovers {
     bool former_config, debug;
+    bool needs_quorum; /* to withdraw anything more, because this is a closing roster itself */
 };
 struct pl_leftovers pl_team_leftovers(const struct pl_team *team);
 /* Signs the closing roster that has these canonical profiles, and brings it into force. TEAM_ROLE

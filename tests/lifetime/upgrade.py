@@ -143,7 +143,7 @@ class Upgrade:
     def refuse_upgrade(self):
         released = [host for host in self.team.hosts if host.build != NEW_VAULT]
         refused(f'the upgrade is refused while {len(released)} of the vaults run the release',
-                self.team.at('cy', 'team', 'upgrade', *self.team.quorum('cy')), 'VAULT_RELEASE')
+                self.team.at('cy', 'team', 'upgrade', *self.team.quorum('cy')), 'runs an earlier release')
 
     def update_vaults(self):
         team, phase = self.team, self.phase

@@ -181,16 +181,15 @@ pl_err closing_finds_unused(bool *out, const struct constellation *c, const stru
 
 /* ---- The profiles after the change ----------------------------------------------------------- */
 
-/* Whether the roster accepts anything that a closing roster may withdraw. It asks no vault. */
-static pl_err is_open(bool *out, const struct tool_team *team)
+/* Whether the roster accepts a replaced build, or debug mode. It asks no vault. */
+static pl_err has_open_build(bool *out, const struct tool_team *team)
 {
     const struct pl_span profiles = tool_roster_field(team, "vault_profiles");
     struct pl_bytes marked;
     struct pl_span value;
     struct pl_json j;
-    const struct pl_leftovers leftovers = pl_team_leftovers(team->team);
     PL_TRY(pl_team_replaced(&marked, team->team, PL_REPLACED_BUILDS));
-    *out = leftovers.former_config || leftovers.debug;
+    *out = pl_team_leftovers(team->team).debug;
     pl_json_init(&j, pl_span(marked.p, marked.n));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
         *out |= array_lists(profiles, value);
@@ -311,14 +310,25 @@ static pl_err sign_closing(struct constellation *c, const struct profiles *close
     return pl_team_end_replaced(c->team.team, closed->text, closed->n, key);
 }
 
+static bool skips_vault(const struct record *r)
+{
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if (m->skipped)
+            return true;
+    return false;
+}
+
 static pl_err end_replaced(struct constellation *c)
 {
     struct profiles closed PL_CLEANUP(profiles_free) = {};
-    bool open;
-    PL_TRY(is_open(&open, &c->team));
-    if (!open)
+    bool has_build;
+    PL_TRY(has_open_build(&has_build, &c->team));
+    if (!has_build && !pl_team_leftovers(c->team.team).former_config)
         return PL_OK;
-    PL_TRY(close_profiles(&closed, c, all_serve(c), is_marked_and_idle));
+    const bool is_complete = all_serve(c);
+    if (has_build && !is_complete && !skips_vault(&c->r)) /* one signer can close only once */
+        return PL_OK;
+    PL_TRY(close_profiles(&closed, c, is_complete, is_marked_and_idle));
     if (are_in_force(&closed, c))
         return PL_OK;
     const pl_err e = sign_closing(c, &closed);
@@ -349,6 +359,9 @@ int closing_end_replaced(struct constellation *c)
         return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
     if (!pl_team_is_upgraded(c->team.team))
         closing_advise_upgrade(c->t);
+    else if (pl_team_leftovers(c->team.team).needs_quorum)
+        tool_note(c->t, "the roster still accepts a replaced build or debug mode; `pleiad "
+                        "constellation update --build PROFILE` asks the quorum to end that");
     else
         tool_note(c->t, "the roster accepts what was replaced until the maintainer or an "
                         "administrator's `pleiad constellation resume` ends it");
@@ -381,14 +394,16 @@ int closing_attend(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     struct tool_team team PL_CLEANUP(tool_team_close) = {};
-    bool open = false;
+    bool has_build = false;
     int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    const pl_err e = is_open(&open, &team);
+    const struct pl_leftovers leftovers = pl_team_leftovers(team.team);
+    const pl_err e = has_open_build(&has_build, &team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
-    if (!open || !pl_team_is_upgraded(team.team))
+    if (!(has_build || leftovers.former_config) || leftovers.needs_quorum ||
+        !pl_team_is_upgraded(team.team))
         return -1;
     code = constellation_open_to_report(&c, t);
     if (code >= 0 || c->pending || c->lacks_config || may_have_unseen_retiree(c))

@@ -417,9 +417,6 @@ static void put_mutability(struct draft *d)
             is_for_agents(d) && !is_kv(d) ? ", \"clients/*\"" : ""); /* for the first replicas */
     if (d->customer)
         put(d, "    \"transfer\": { \"by\": [\"auditors/operator\"] },\n");
-    /* As in a team, copies need no approval. The approvers decide which vaults may have them. */
-    if (!d->team.team && !d->customer && d->approvals[0] && d->purpose->rotates)
-        put(d, "    \"transfer\": { \"by\": [\"owner/*\"] },\n");
     put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &approvers, false);
     put(d, "] }\n  }\n");

@@ -233,9 +233,11 @@ static pl_err write_replaced(struct pl_wr *out, const struct pl_roster *r, size_
     return pl_wr_end(out);
 }
 
+/* A second closing roster in a row would have a higher serial than the quorum's next roster, which
+ * could then not take its place. */
 pl_err pl_closing_check(const struct pl_roster *now, const struct pl_roster *next)
 {
-    PL_REQUIRE(pl_roster_is_upgraded(now), ROSTER_QUORUM);
+    PL_REQUIRE(pl_roster_is_upgraded(now) && !pl_roster_is_closing(now), ROSTER_QUORUM);
     for (size_t i = 0; i < now->m.vault_profiles.n; i++) {
         struct pl_wr replaced PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
         struct pl_wr kept PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
@@ -248,7 +250,7 @@ pl_err pl_closing_check(const struct pl_roster *now, const struct pl_roster *nex
 
 bool pl_roster_is_closing(const struct pl_roster *r)
 {
-    return r->envelopes.n && !pl_roster_is_quorum(r, pl_roster_signers(r, r));
+    return r->m.serial > 1 && r->envelopes.n && !pl_roster_is_quorum(r, pl_roster_signers(r, r));
 }
 
 size_t pl_chain_decided(const struct pl_chain *chain)

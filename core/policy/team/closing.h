@@ -27,8 +27,8 @@ PL_CHECKED pl_err pl_profile_without(struct pl_wr *out, struct pl_span profile,
 /* Whether `next`, which descends from `now`, has the form and the signature of a closing roster.
  * This needs no annex, so every verifier of a chain can check it. */
 bool pl_roster_closes(const struct pl_roster *now, const struct pl_roster *next);
-/* What a vault also requires of such a roster: the team is upgraded, and `next` withdraws only what
- * `now` has replaced. ROSTER_QUORUM, NO_MEMORY. */
+/* What a vault also requires of such a roster: the team is upgraded, the quorum has signed `now`,
+ * and `next` withdraws only what `now` has replaced. ROSTER_QUORUM, NO_MEMORY. */
 PL_CHECKED pl_err pl_closing_check(const struct pl_roster *now, const struct pl_roster *next);
 
 /* Whether fewer than the quorum have signed this roster, which a chain has accepted. */

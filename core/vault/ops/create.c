@@ -1,6 +1,8 @@
 /* New typed keys and new versions. The material is sealed before the request is decided, and is
  * dropped if the request is refused. */
 #include "policy/params.h"
+#include "policy/team/annex.h"
+#include "vault/holds/state.h"
 #include "vault/member/member.h"
 #include "vault/ops/fresh.h"
 
@@ -242,6 +244,9 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(!(t->fresh.generates || t->fresh.parcel.n) ||
                    (typed->replicated && !typed->threshold),
                USE_MEMBER);
+    PL_REQUIRE(!t->fresh.generates || !pl_copy_can_be_held(t->record) ||
+                   pl_roster_is_upgraded(t->roster),
+               TEAM_UPGRADE);
     PL_TRY(pl_check_shown_version(t, env));
     if (typed->threshold)
         return pl_member_advance(t, env);

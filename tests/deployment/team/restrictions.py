@@ -23,13 +23,13 @@ KINDS = {
 }
 
 
-def create(team, name, kind, *options, quota=None, clients=('--client', 'ann')):
+def create(team, name, kind, *options, quota=None, clients=('--client', 'ann'), custody=()):
     template, making, op, _ = KINDS[kind]
     policy = json.loads(team.does('ann', 'policy', 'new', template, *clients, *options))
     if quota:
         policy['quotas'] = [{'id': 'daily', 'ops': [op], 'max': quota, 'per': '1d', 'by': 'key'}]
     file = write(name + '.json', json.dumps(policy))
-    team.does('ann', 'key', *making, '--name', name, '--policy', file, input='text')
+    team.does('ann', 'key', *making, *custody, '--name', name, '--policy', file, input='text')
 
 
 def use(team, name, kind, *options, who='ann'):
@@ -219,8 +219,8 @@ def sole_owner():
     team = SoleOwner()
     for who in 'manager', 'client':
         team.does('ann', 'identity', 'new', '--out', who + '.pem', '--no-passphrase')
-    create(team, 'release', 'replicas', '--approver', 'manager.pem.pub', clients=('--client', 'client.pem.pub'))
-    ok('a key with approvers has three replicas', len(copies(team.folder('ann') + '/keys/release.key')) == 3)
+    create(team, 'release', 'replicas', '--approver', 'manager.pem.pub', clients=('--client', 'client.pem.pub'),
+           custody=('--replicas', '1'))
     unfreeze = 'key', 'unfreeze', '--key', 'release', '--as', 'owner', '--identity', 'client.pem'
     team.does('ann', 'key', 'freeze', '--key', 'release', '--as', 'owner')
 

@@ -105,7 +105,7 @@ def settings(four):
     ok("and then can", done.returncode == 0, done.stderr)
     refused("more replicas than vaults", "exceeds", "set", "--replicas", "5")
     c.must("constellation", "set", "--replicas", "2")
-    c.must("key", "create", "--type", "ed25519", "--name", "pair", "--replicas", "1")
+    c.must("key", "create", "--type", "p256", "--name", "pair")
     ok("set gives new keys replicas", len(json.loads(c.read("home/keys/pair.key"))["vaults"]) == 2)
     c.must("key", "delete", "--key", "pair")
     os.remove(c.path("home", "keys", "pair.key"))

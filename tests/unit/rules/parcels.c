@@ -71,6 +71,24 @@ TEST(a_version_goes_only_to_a_listed_vault)
     ROW(TRANSFER_TARGET, accepts_build_anywhere());
 }
 
+static void rotate_fresh(void)
+{
+    as(ADMIN);
+    asks(PL_OP_ROTATE);
+    copy->birth.typed.replicated = t.fresh.generates = true;
+}
+
+static pl_err rotate(void) { return pl_prepare_rotate(&t, &env); }
+
+/* This copy has no material, so a request that passes the guard ends with KEY_VERSION. */
+TEST(a_teams_key_gets_no_fresh_version_before_the_upgrade)
+{
+    rows_of(rotate_fresh, rotate);
+    ROW(TEAM_UPGRADE, UNCHANGED);
+    ROW(KEY_VERSION, roster->safe_defaults = true);
+    ROW(KEY_VERSION, privately_owned());
+}
+
 TEST(a_key_goes_only_to_the_verified_generation_of_the_present_basis)
 {
     struct pl_generation_claim *claim = &evidence.pleiad.generation;

@@ -2,6 +2,7 @@
 #include "private/cleanup.h"
 #include "private/requests.h"
 #include "private/roster_warnings.h"
+#include "private/signer_checks.h"
 
 #include "team_world.h"
 
@@ -216,4 +217,13 @@ TEST(a_request_that_is_drafted_again_undoes_no_later_change)
         if (CHECK_CODE(row, pl_team_redraft(&again, &world.team, joined, 2)) && !row->code)
             check_redraft(row, again->content->roster.next);
     }
+}
+
+TEST(a_signer_does_without_checks_only_if_the_losses_stop_the_vaults)
+{
+    world_start(NULL, SPEC(0));
+    struct pl_approval *one = request_for(SPEC(.vaults = "01", .lost = "3"));
+    struct pl_approval *two = request_for(SPEC(.vaults = "0", .lost = "23"));
+    CHECK_ERR(pl_signer_check(&one, 1, NULL, PL_CHECK_REMOVAL), TEAM_MEMBER);
+    CHECK_OK(pl_signer_check(&two, 1, NULL, PL_CHECK_REMOVAL));
 }

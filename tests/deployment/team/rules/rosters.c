@@ -266,6 +266,7 @@ TEST(a_closing_roster_ends_no_ballot_and_yields_to_the_quorum)
     struct pl_roster *closing =
         roster_after(world.now, SPEC(.fields = UPDATED, .annex = REPLACED, .signers = "1"));
     CHECK_OK(pl_chain_extend(&chain, closing));
+    CHECK_ERR(pl_closing_check(closing, closing), ROSTER_QUORUM);
     pl_chain_fence(&serial, sha256, &chain);
     CHECK(serial == SERIAL && memcmp(sha256, world.now->sha256, sizeof(sha256)) == 0);
 

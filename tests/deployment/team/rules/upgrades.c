@@ -53,8 +53,8 @@ TEST(a_vault_that_is_too_old_stops_an_upgrade_but_a_silent_one_does_not)
         pl_err answer;
         enum pl_code result;
     } rows[] = {{PL_FAIL(NET_CONNECT), PL_E_OK},
-                {PL_FAIL(VAULT_RELEASE), PL_E_VAULT_RELEASE},
-                {PL_FAIL(ROSTER_NONE), PL_E_VAULT_RELEASE}};
+                {PL_FAIL(VAULT_RELEASE), PL_E_CONSTELLATION_MEMBER},
+                {PL_FAIL(ROSTER_NONE), PL_E_CONSTELLATION_MEMBER}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
         world_start(NULL, SPEC(.annex = NO_ANNEX));
