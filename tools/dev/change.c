@@ -211,7 +211,8 @@ static int plan(struct change *x)
     for (unsigned i = 1; i <= d->n; i++)
         if (joins(x, i))
             address[n++] = d->v[i - 1].endpoint;
-    c->order.force = true; /* a development folder may have any number of vaults */
+    /* A development folder may have any number of vaults, and its command only names each loss. */
+    c->order.force = c->order.accept_unaccounted = true;
     int code = n ? plan_additions(c, address, n) : -1;
     for (struct member *m = c->r.member; code < 0 && m < c->r.member + c->r.members; m++)
         if (leaves(d, m))

@@ -53,6 +53,9 @@ def index(good, other):
     shutil.copy(other + '/index', 'copy')
     refused("another backup's index is refused", verify('copy'), 'BACKUP_MIXED')
     os.remove('copy/index')
+    refused('so is a copy that has lost its own', verify('copy'), 'lacks the file index')
+    no_files = b'pleiad-backup-contents-1\n'
+    Path('copy/contents').write_bytes(no_files + hashlib.sha256(no_files).digest())
     done = verify('copy')
     ok('without one, completeness is unknown', done.returncode == 0 and 'completeness unknown' in done.stdout and
        'is complete' not in done.stdout, said(done))

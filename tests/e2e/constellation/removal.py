@@ -64,10 +64,13 @@ def late():
     says('somebody who sees no records cannot apply it',
          team.at('custodian1', 'team', 'apply', 'signed', '--accept-unaccounted'), 1, 'no member')
     team.does('ann', 'sign', '--key', 'late')
-    says('unless it is forced', team.at('ann', 'team', 'apply', 'signed', '--force'), 0, 'late is lost')
+    says('--force accepts only the known loss', team.at('ann', 'team', 'apply', 'signed', '--force'), 1,
+         '--accept-unaccounted')
+    accepting = '--force', '--accept-unaccounted'
+    says('unless it is forced', team.at('ann', 'team', 'apply', 'signed', *accepting), 0, 'late is lost')
     says('the vault is judged again', team.at('ann', 'constellation', 'resume'), 1, 'late would be lost', 'not retired')
     ok('so the change is unfinished', json.loads(team.at('ann', 'constellation', 'status', '--json').stdout)['pending'])
-    says('--force names the loss', team.at('ann', 'constellation', 'resume', '--force'), 0, 'late is lost',
+    says('--force names the loss', team.at('ann', 'constellation', 'resume', *accepting), 0, 'late is lost',
          'serves no more')
     write('next.profile', team.does('ann', 'dev', 'build'))
     done = team.at('ann', 'constellation', 'update', '--build', 'next.profile', *team.quorum(),

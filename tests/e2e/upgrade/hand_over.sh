@@ -54,7 +54,7 @@ ok "an unfinished hand-over is not redirected" refused "first repeat" 1 4 --key 
 ok "nor aborted once the target has the key" refused "has received the key" 1 3 --key release --abort
 ok "the same command finishes it" move 1 3 --key release
 ok "the journal is gone" test ! -e "$journal"
-ok "the frozen copy is not taken for the key" refused KEY_EXISTS 3 1 --key release
+ok "the frozen copy is not taken for the key" refused --destroy-source 3 1 --key release
 
 edit_policy release "p['principals']['managers'] = {'ann': $(new_manager ann)}
 for guard in p['mutability'].values():
