@@ -15,10 +15,10 @@ enum { CONTENTS_BYTES = 4 << 20, NAME_BYTES = 32 };
 
 enum place : uint8_t {
     IN_BACKUP = 1,
-    /* The others are files of `replaced`, which is beside the backups. */
-    ENCLOSED,         /* the backup was uploaded with a copy of it */
-    UPLOADED_EARLIER, /* so a download may have this backup without it */
-    BESIDE,           /* the backup was not uploaded */
+    /* The others are files of `replaced`, which is beside the backups. An uploaded backup lists
+     * only those that it has taken along. */
+    ENCLOSED,
+    BESIDE,
 };
 
 static void add(struct pl_wr *w, enum place place, const char *name)
@@ -38,8 +38,8 @@ static void add_replaced(void *arg, const char *name)
     struct listing *l = arg;
     if (!l->is_uploaded)
         add(&l->text, BESIDE, name);
-    else
-        add(&l->text, pl_replaced_has(l->backup, name) ? ENCLOSED : UPLOADED_EARLIER, name);
+    else if (pl_replaced_has(l->backup, name))
+        add(&l->text, ENCLOSED, name);
 }
 
 static void listing_free(struct listing *l) { pl_wr_free(&l->text); }
@@ -85,11 +85,10 @@ static bool is_missing(enum place place, const char *name, const struct pl_backu
     char above[PL_HSM_PATH_SIZE];
     if (place == IN_BACKUP)
         return !pl_hsm_has_file(set->path, name);
-    if (pl_hsm_join(above, set->path, "/..") != PL_OK || pl_replaced_has(set->path, name) ||
-        pl_replaced_has(above, name) || pl_replaced_may_have_expired(name))
+    if ((place == BESIDE && !with_folder) || pl_replaced_may_have_expired(name))
         return false;
-    return place == ENCLOSED || (place == BESIDE && with_folder) ||
-           pl_hsm_has_file(above, PL_REPLACED_FOLDER);
+    return pl_hsm_join(above, set->path, "/..") == PL_OK && !pl_replaced_has(set->path, name) &&
+           !pl_replaced_has(above, name);
 }
 
 pl_err pl_backup_contents_check(const struct pl_backup_set *set, bool with_folder)

@@ -357,7 +357,9 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path, 
         const pl_err e = pl_backup_report(order, &event);
         first = first == PL_OK ? e : first;
     }
-    return first == PL_OK ? verify_index(order, &set, strcmp(path, order->folder) != 0) : first;
+    /* Somebody may have moved replaced values away since an older backup, to make room. */
+    const bool with_folder = is_newest && strcmp(path, order->folder) != 0;
+    return first == PL_OK ? verify_index(order, &set, with_folder) : first;
 }
 
 pl_err pl_backup_verify(const struct pl_backup_order *given)

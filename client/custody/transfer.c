@@ -270,6 +270,8 @@ static pl_err send_declared(struct reply *out, const struct pl_custody *c,
     struct declaration d PL_CLEANUP(declaration_free) = {0};
     if (!is_hand_over(c, &m))
         declare(&m, &d, &c->plan);
+    if (!is_hand_over(c, &m) && source->has_quota) /* a former holder must not keep a part of it */
+        PL_TRY(declare_outdated(&m, &d, c, source));
     const pl_err e = send_request(out, c, source, &m);
     if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && (c->plan.of_team || m.has_version))
         m.has_replaces = false; /* the roster still lists that vault */

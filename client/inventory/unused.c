@@ -42,8 +42,7 @@ static bool has_debug_vault(const struct pl_health *h, const struct pl_roster *r
  * announces a build long before it installs it, and its status has notes on that instead. */
 static void say_unused(struct pl_problem *p, const struct pl_health *h, const struct pl_roster *r)
 {
-    static const char update[] = "pleiad constellation update --build PROFILE";
-    const char *const resume = pl_roster_is_closing(r) ? update : "pleiad constellation resume";
+    static const char resume[] = "pleiad constellation resume";
     char hex[2 * PL_PROFILE_VALUE_BYTES + 1];
     for (const struct pl_profile *b = r->build; b < r->build + r->m.vault_profiles.n; b++) {
         for (const struct pl_profile_value *v = b->measurement;
@@ -54,7 +53,7 @@ static void say_unused(struct pl_problem *p, const struct pl_health *h, const st
             if (pl_span_contains(pl_roster_replaced(r, PL_REPLACED_BUILDS), hex))
                 say(p, resume, "the roster still accepts the replaced vault build %.16s", hex);
             else if (!*p->text && !r->customers.n)
-                say(p, update,
+                say(p, "pleiad constellation update --build PROFILE",
                     "the roster accepts the vault build %.16s, which no vault runs; finish the "
                     "update to it, or withdraw it by naming the present build",
                     hex);

@@ -5,6 +5,7 @@
 #include "client/team/credentials.h"
 #include "client/vault_list/team.h"
 #include "platform/retry.h"
+#include "policy/team/closing.h"
 #include "private/access.h"
 #include "private/changes.h"
 #include "private/cleanup.h"
@@ -69,13 +70,15 @@ static bool removes_vault(const struct pl_approval *a)
     return find_leaving(leaving, a) > 0;
 }
 
-/* The vaults serve while fewer than a third of them are down. */
+/* The vaults serve while fewer than a third of them are down. During a change of the configuration,
+ * the witnesses include vaults that the roster no longer lists. */
 static bool loses_witnesses(const struct pl_roster_request *r)
 {
     size_t lost = 0;
     for (size_t i = 0; i < r->current->m.vaults.n; i++)
         lost += pl_roster_has_lost(r->next, r->current->m.vaults.v[i].vault_id);
-    return lost && 3 * lost >= r->current->m.vaults.n;
+    return lost &&
+           (3 * lost >= r->current->m.vaults.n || pl_roster_accepts_former_config(r->current));
 }
 
 /* Returns whether the vaults cannot answer until this change, or the restore that it belongs to, is

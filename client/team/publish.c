@@ -56,14 +56,15 @@ static struct pl_round round_of(struct delivery *d, uint64_t vaults)
 
 /* ---- Rivals ---------------------------------------------------------------------------------- */
 
-/* A faulty vault gains nothing by an invented rival: only a vault that has it could leave it. */
+/* A faulty vault gains nothing by an invented rival: only a vault that has it could leave it. A
+ * closing roster may follow the rival. */
 static void add_rival(struct pl_rivals *rivals, const struct pl_team *team, struct pl_span answer)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_roster_chain m;
-    if (pl_parse(&parsed, PL_API_roster_chain, &m, answer) != PL_OK || m.rosters.n != 1 ||
+    if (pl_parse(&parsed, PL_API_roster_chain, &m, answer) != PL_OK || m.rosters.n == 0 ||
         pl_roster_load(&r, team->app->crypto, m.rosters.v[0], NULL) != PL_OK)
         return;
     bool is_new = r->m.serial == now->m.serial &&

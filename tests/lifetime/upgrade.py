@@ -234,6 +234,10 @@ class Upgrade:
         self.phase.busy = False
         ok('the team needs no further upgrade', 'pleiad team upgrade' not in status, status)
         ok('it accepts only the new build', self.accepts(NEW_VAULT) and not self.accepts(self.released_build))
+        note = 'could come back without the quorum'
+        ok('the status names the KV values that an agent has yet to convert', note in status, status)
+        self.team.does(AGENTS[0], 'kv', 'migrate', 'secret')
+        ok('and no longer once they are converted', note not in self.team.at('ann', 'status').stdout)
 
     def check_sharing(self):
         for creator, other in zip(self.applications, reversed(self.applications)):

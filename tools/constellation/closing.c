@@ -360,8 +360,7 @@ int closing_end_replaced(struct constellation *c)
     if (!pl_team_is_upgraded(c->team.team))
         closing_advise_upgrade(c->t);
     else if (pl_team_leftovers(c->team.team).needs_quorum)
-        tool_note(c->t, "the roster still accepts a replaced build or debug mode; `pleiad "
-                        "constellation update --build PROFILE` asks the quorum to end that");
+        return tool_team_commit(c->t, &c->team);
     else
         tool_note(c->t, "the roster accepts what was replaced until the maintainer or an "
                         "administrator's `pleiad constellation resume` ends it");

@@ -76,7 +76,9 @@ TEST(a_hand_over_neither_forks_a_key_nor_revives_a_copy)
     ROW(before_move(), origin->state = PL_COPY_HANDED_OVER, FAILS(START(), STATE));
     ROW(before_move(), destination->state = PL_COPY_UNKNOWN, FAILS(START(), NET_CONNECT));
     for (enum pl_copy_state state = PL_COPY_HIDDEN; state <= PL_COPY_ACTIVE; state++)
-        if (state != PL_COPY_ABSENT)
+        if (state == PL_COPY_DELETED || state == PL_COPY_HANDED_OVER)
+            ROW(before_move(), destination->state = state, FAILS(START(), STATE));
+        else if (state != PL_COPY_ABSENT)
             ROW(before_move(), destination->state = state, FAILS(START(), KEY_EXISTS));
     ROW(before_move(), destination->role = PL_ROLE_HOLDER,
         FAILS(move(&ending, &moved, &command), CALL_ARGUMENT));

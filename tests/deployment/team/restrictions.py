@@ -98,6 +98,10 @@ def moved_replicas(team):
         spare, = set(team.endpoints) - set(held)
         team.does('ann', 'key', 'hand-over', '--key', name, '--from', held[rank], '--to', spare)
         ok('after a hand-over, one replica has the only use', len(team.signers(name)) == 1)
+    create(team, 'pair', 'replicas', quota=6, custody=('--replicas', '2'))
+    held = set(copies(team.folder('ann') + '/keys/pair.key'))
+    team.does('ann', 'key', 'hand-over', '--key', 'pair', '--from', min(held), '--to', min(set(team.endpoints) - held))
+    ok('and the source keeps no part of a quota', uses(team, 'pair', 'replicas', 7) == 6)
 
 
 def for_all_members(team, file, key, start):

@@ -107,6 +107,23 @@ def configuration():
     ok('the last signer ends the previous configuration', configurations() == {head()['roster']['config']}, head())
 
 
+def closed_in_part():
+    """One signer closes only once, so the quorum ends what that roster has left."""
+    now = head()['roster']
+    profiles = [{**p, 'debug': True, 'config_root': [*p['config_root'], 'f' * 64]} for p in now['vault_profiles']]
+    opening = successor(now, vault_profiles=profiles)
+    closing = successor(opening, vault_profiles=[{**p, 'debug': True} for p in now['vault_profiles']])
+    for roster in signed(opening, 'ann', '.pleiad/ben'), signed(closing, 'ann'):
+        http(vault(1)['endpoint'], '/v1/team/roster', roster)
+    answer = http(vault(1)['endpoint'], '/v1/team/roster',
+                  signed(successor(closing, vault_profiles=now['vault_profiles']), 'ann'))
+    ok('no closing roster follows another', head()['roster'] == closing and answer.get('code') == 'roster-quorum', answer)
+    ok('the status names the remedy', until(lambda: RESUME in at('ann', 'status').stdout))
+    at('ann', 'constellation', 'resume')
+    approve()
+    ok('which asks the quorum', not any(p.get('debug') for p in head()['roster']['vault_profiles']), head())
+
+
 def absent_vault():
     """A vault that returns locked cannot take a configuration, so its peers must still accept the one that it has."""
     previous = head()['roster']['config']
@@ -124,6 +141,7 @@ def test():
     interrupted_update()
     old_build_returns()
     configuration()
+    closed_in_part()
     absent_vault()
 
 
