@@ -206,7 +206,8 @@ static bool read_value(struct ctx *c, const struct pl_api_field *f, uint8_t *at)
 static bool read_message(struct ctx *c, const struct pl_api_row *row, uint8_t *out)
 {
     struct pl_span key;
-    uint32_t seen = 0;
+    uint64_t seen = 0;
+    PL_ASSERT(row->fields <= 64);
     memset(out, 0, row->size);
     for (pl_json_object(&c->j); pl_json_key(&c->j, &key);) {
         size_t i = 0;
@@ -217,7 +218,7 @@ static bool read_message(struct ctx *c, const struct pl_api_row *row, uint8_t *o
         const struct pl_api_field *f = &row->field[i];
         if (!read_value(c, f, out + f->at))
             return false;
-        seen |= UINT32_C(1) << i;
+        seen |= UINT64_C(1) << i;
         if (f->optional)
             *(bool *)(out + f->has_at) = true;
     }

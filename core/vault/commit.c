@@ -7,6 +7,7 @@
 #include "vault/records/kv_key.h"
 #include "vault/records/kv_lock.h"
 #include "vault/member/member.h"
+#include "vault/ops/fresh.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/team/reserved.h"
 #include "vault/team/superseded.h"
@@ -337,6 +338,13 @@ pl_err pl_turn_unseal(struct pl_span *out, struct pl_turn *t, const struct pl_en
     if (version)
         return pl_member_open(out, env, t->record, version);
     return pl_record_share(out, env, t->record);
+}
+
+pl_err pl_turn_unseal_root(struct pl_span *out, struct pl_turn *t, const struct pl_env *env,
+                           const struct key_version *base)
+{
+    PL_REQUIRE(could_be_allowed(t), TURN_AGAIN);
+    return pl_version_root(out, env, t->record, base);
 }
 
 /* ---- repeated requests ---- */

@@ -193,8 +193,7 @@ static pl_err generate_shared(struct pl_key_material *out, struct pl_turn *t,
     PL_TRY(pl_version_base(&base, r, t->change.use.version));
     PL_TRY(set_seed(t, &base));
     PL_TRY(pl_type_available(env->crypto, r->birth.type));
-    PL_TRY(pl_turn_unseal(&shared, t, env, &base));
-    PL_TRY(pl_version_root(&shared, env, r, &base, shared));
+    PL_TRY(pl_turn_unseal_root(&shared, t, env, &base));
     pl_wr_str(&w, "pleiad replica version 1");
     pl_wr_be32(&w, t->change.use.version);
     PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES, shared, PL_ARR(t->seed),

@@ -23,20 +23,20 @@ bool pl_record_has_fresh_version(const struct record *r)
 }
 
 pl_err pl_version_root(struct pl_span *out, const struct pl_env *env, const struct record *r,
-                       const struct key_version *base, struct pl_span secret)
+                       const struct key_version *base)
 {
     struct key_version replica;
-    struct pl_span shared;
-    *out = secret;
+    struct pl_span shared, fresh;
     if (base->number == REPLICA_SECRET)
-        return PL_OK;
+        return pl_member_open(out, env, r, base);
     PL_TRY(pl_version_find(&replica, pl_span(r->sealed, r->sealed_n), REPLICA_SECRET));
     PL_TRY(pl_member_open(&shared, env, r, &replica));
-    uint8_t *both = pl_arena_take(env->secrets, shared.n + secret.n);
+    PL_TRY(pl_member_open(&fresh, env, r, base));
+    uint8_t *both = pl_arena_take(env->secrets, shared.n + fresh.n);
     PL_REQUIRE(both, NO_MEMORY);
     memcpy(both, shared.p, shared.n);
-    memcpy(both + shared.n, secret.p, secret.n);
-    *out = pl_span(both, shared.n + secret.n);
+    memcpy(both + shared.n, fresh.p, fresh.n);
+    *out = pl_span(both, shared.n + fresh.n);
     return PL_OK;
 }
 
@@ -92,8 +92,7 @@ static pl_err seal_version(struct pl_wr *out, const struct pl_turn *t, const str
     const size_t room = PARCEL_VERSION_BYTES + v.sealed.n + PL_KEY_SECRET_MAX;
     uint8_t *plain = pl_arena_take(env->secrets, room);
     PL_REQUIRE(plain, NO_MEMORY);
-    PL_TRY(pl_member_open(&root, env, r, &base));
-    PL_TRY(pl_version_root(&root, env, r, &base, root));
+    PL_TRY(pl_version_root(&root, env, r, &base));
     PL_TRY(bind_to_holder(&bound, env, root, r, t->act.params.to_vault));
     struct pl_wr w = pl_wr_fixed(plain, room);
     PL_TRY(pl_parcel_put_version(&w, env, r, &v));
@@ -152,8 +151,7 @@ pl_err pl_receive_version(struct pl_turn *t, const struct pl_env *env)
     struct key_version base;
     PL_TRY(verify_source(&parcel, t, env));
     PL_TRY(pl_version_base(&base, r, t->change.use.version));
-    PL_TRY(pl_turn_unseal(&root, t, env, &base));
-    PL_TRY(pl_version_root(&root, env, r, &base, root));
+    PL_TRY(pl_turn_unseal_root(&root, t, env, &base));
     PL_TRY(bind_to_holder(&bound, env, root, r, env->self->vault_id));
     PL_TRY(pl_parcel_open(&plain, t, env, bound, parcel));
     struct coder k = {.r = pl_rd(plain)};

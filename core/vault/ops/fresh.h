@@ -14,12 +14,14 @@
 /* Finds what this version is derived from: the last fresh version before it, or else the replica
  * secret. */
 PL_CHECKED pl_err pl_version_base(struct key_version *out, const struct record *r, uint32_t number);
-/* Given the secret of `base`, makes the one from which later versions are derived: the replica
- * secret, followed by the base if that is a fresh version. A vault that has left lacks the second
- * part, and whoever has exported the base lacks the first. */
+/* Opens the secret from which the versions after `base` are derived: the replica secret, followed
+ * by the base if that is a fresh version. A vault that has left lacks the second part, and whoever
+ * has exported the base lacks the first. */
 PL_CHECKED pl_err pl_version_root(struct pl_span *out, const struct pl_env *env,
-                                  const struct record *r, const struct key_version *base,
-                                  struct pl_span secret);
+                                  const struct record *r, const struct key_version *base);
+/* The same while a request is prepared, under the condition of pl_turn_unseal(). */
+PL_CHECKED pl_err pl_turn_unseal_root(struct pl_span *out, struct pl_turn *t,
+                                      const struct pl_env *env, const struct key_version *base);
 bool pl_record_has_fresh_version(const struct record *r);
 
 /* replicate with `version`, at the source. */
