@@ -78,8 +78,8 @@ static pl_err add_first_version(void *arg, struct pl_kv_entry *entry)
 /* Without the announcement, another agent may have removed the parts. */
 TEST(a_value_in_parts_needs_its_announcement_and_is_not_withdrawn_once_it_counts)
 {
-    struct change c PL_CLEANUP(change_free) = {.request =
-                                                   &(struct request){.edit = add_first_version}};
+    struct request request = {.edit = add_first_version};
+    struct change c PL_CLEANUP(change_free) = {.request = &request};
     prepare_change(&c);
     CHECK_ERR(commit(&c, c.entry), RECORD_FEW);
     CHECK_OK(announce(&c, c.entry));
