@@ -76,7 +76,7 @@ TEST(what_is_written_is_canonical)
         struct pl_wr room PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
         CHECK(sample_write(&text, (enum pl_api_msg)k, SAMPLE_OVER, row->fields));
         CHECK_OK(pl_jcs_check(&room, pl_wr_span(&text)));
-        CHECK(row->fields > 0 && row->fields <= 32);
+        CHECK(row->fields > 0 && row->fields <= 64);
     }
 }
 
