@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Verification finds the loss of or damage to any file of a folder of backups, and a backup fetches damaged KV values again."""
+"""Verification finds any lost or damaged file of a folder of backups, and a backup fetches damaged KV values again."""
 from pathlib import Path
 
 from harness.reference import Reference, end, ok, play, refused, said, works

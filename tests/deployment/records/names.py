@@ -52,7 +52,8 @@ def unpinned(team):
     done = team.at('ann', 'constellation', 'backup', 'backups')
     ok('so does a backup', 'older: the name is not pinned' in done.stderr, said(done))
     vault = json.loads(read('older.key'))['vaults'][0]['vault_id']
-    done = team.at('cy', 'constellation', 'remove', vault, '--yes', '--force', '--out', 'removal.json')
+    done = team.at('cy', 'constellation', 'remove', vault, '--yes', '--force', '--accept-unaccounted',
+                   '--out', 'removal.json')
     signed = team.at('ben', 'approval', 'sign', 'removal.json', '--yes', '--out', 'removal.signed')
     ok('and both administrators hear of it before a vault leaves',
        all('older: the name is not pinned' in each.stderr for each in (done, signed)), said(done), said(signed))

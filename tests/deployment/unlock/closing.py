@@ -117,7 +117,8 @@ def closed_in_part():
         http(vault(1)['endpoint'], '/v1/team/roster', roster)
     answer = http(vault(1)['endpoint'], '/v1/team/roster',
                   signed(successor(closing, vault_profiles=now['vault_profiles']), 'ann'))
-    ok('no closing roster follows another', head()['roster'] == closing and answer.get('code') == 'roster-quorum', answer)
+    ok('no closing roster follows another', head()['roster'] == closing and answer.get('code') == 'roster-quorum',
+       answer)
     ok('the status names the remedy', until(lambda: RESUME in at('ann', 'status').stdout))
     at('ann', 'constellation', 'resume')
     approve()
