@@ -261,6 +261,9 @@ bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign
          pl_roster_claim_holds(w->env.crypto, claim, &key, ours.sha256, &x->r.checkpoint.head)))
         return false;
     put_next(&next, w->vd, theirs, is_closing);
+    /* This vault may not ask the other one for long, so it has the quorum's roster sent here. */
+    if (theirs == ours.serial && ours.is_closing && !is_closing)
+        ours.serial--;
     struct pl_api_roster_status m = {.has_holds = theirs == ours.serial && ours.takes_holds,
                                      .has_next = next.n > 0,
                                      .next = pl_wr_span(&next),
@@ -286,8 +289,13 @@ pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypt
     const uint64_t ours = atomic_load(&vd->roster_serial);
     /* The answer to another request may have brought the same or a later one meanwhile. */
     if (m.has_next) {
+        struct team_state now;
         const pl_err e = m.serial >= ours ? adopt(vd, c, m.next, &wait) : PL_OK;
-        return pl_err_code(e) == PL_E_ROSTER_STALE ? PL_OK : e;
+        PL_TRY(pl_err_code(e) == PL_E_ROSTER_STALE ? PL_OK : e);
+        PL_TRY(team_newest(&now, vd, c));
+        /* Unless it is the same closing roster with further signatures, that was the difference. */
+        if (!m.has_holds || !now.is_closing || now.serial != ours)
+            return PL_OK;
     }
     if (m.has_holds && m.serial == ours && memcmp(m.holds, claimed, sizeof(m.holds)) != 0)
         return holds_begin_exchange(out, vd);
